@@ -13,14 +13,14 @@ import { clusterTests, slowTests, tiers } from "./test/tiers.ts";
 const isolated = [
   "test/unit/daemon/services/projects/reworded-views.test.ts",
   "test/unit/trace/writer-disk.test.ts",
-  "test/unit/drivers/pools/volume-relocation.test.ts",
+  "test/unit/drivers/disks/pools/volume-relocation.test.ts",
   "test/unit/transport/socket-owner-errors.test.ts",
   "test/unit/client/importers/disk-image-full.test.ts",
   "test/unit/drivers/qemu/disks/disk-errors.test.ts",
   "test/unit/drivers/qemu/disks/qemu-view.test.ts",
   "test/unit/daemon/host/v8-flags.test.ts",
   "test/unit/daemon/notifier.test.ts",
-  "test/unit/drivers/snapshots/unexamined-volume.test.ts",
+  "test/unit/drivers/disks/snapshots/unexamined-volume.test.ts",
   "test/unit/daemon/mail-recipients.test.ts",
 ];
 
@@ -36,7 +36,7 @@ const computing = {
 
 /** Tests with real daemons. The set-up builds the program, and verifies the traces of all clusters at the end. */
 const withDaemons = {
-  globalSetup: ["test/system/build-once.ts"],
+  globalSetup: ["test/system/support/build-once.ts"],
   // Each command and each wait has its own deadline.
   testTimeout: 1_200_000,
   hookTimeout: 420_000,
@@ -56,7 +56,7 @@ const projects = [
     name: "proofs",
     include: tiers.proofs.files,
     ...computing,
-    globalSetup: ["test/system/build-once.ts"],
+    globalSetup: ["test/system/support/build-once.ts"],
     maxWorkers: 2,
     sequence: { groupOrder: 1 },
   },

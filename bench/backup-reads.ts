@@ -11,10 +11,10 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 
 import { Chance } from "../src/sim/world/chance.ts";
-import { Cluster } from "../test/system/cluster.ts";
-import { hasDirectVolume } from "../test/system/direct-files.ts";
-import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
-import { importLoader, mib, withTestMonitor, WrittenVm } from "../test/system/written-vm.ts";
+import { Cluster } from "../test/system/support/cluster.ts";
+import { hasDirectVolume } from "../test/system/support/direct-files.ts";
+import { endProcessesIn, guardProcessesIn } from "../test/system/support/own-processes.ts";
+import { importLoader, mib, withTestMonitor, WrittenVm } from "../test/system/support/written-vm.ts";
 
 const { values } = parseArgs({
   options: { mib: { type: "string", default: "4096" }, directory: { type: "string", default: tmpdir() } },

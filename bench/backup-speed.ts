@@ -12,9 +12,9 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 
 import { missingProgram } from "../test/optional-programs.ts";
-import { Cluster, steadyVms } from "../test/system/cluster.ts";
-import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
-import { programFileIn, programUnderTest } from "../test/system/program.ts";
+import { Cluster, steadyVms } from "../test/system/support/cluster.ts";
+import { endProcessesIn, guardProcessesIn } from "../test/system/support/own-processes.ts";
+import { programFileIn, programUnderTest } from "../test/system/support/program.ts";
 import { formerBuild } from "../test/upgrade/former-build.ts";
 import { median } from "./medians.ts";
 

@@ -10,12 +10,12 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 
 import { GuestAgent } from "../src/drivers/guests/guest-agent.ts";
-import { argumentsOf, OpenedImage } from "../test/system/ceph-vm.ts";
-import { TestCeph } from "../test/system/ceph.ts";
-import { Cluster, steadyVms } from "../test/system/cluster.ts";
-import { eventually } from "../test/system/eventually.ts";
-import { guardProcessesIn, removeWithProcesses } from "../test/system/own-processes.ts";
-import { succeeded } from "../test/system/program.ts";
+import { argumentsOf, OpenedImage } from "../test/system/support/ceph-vm.ts";
+import { TestCeph } from "../test/system/support/ceph.ts";
+import { Cluster, steadyVms } from "../test/system/support/cluster.ts";
+import { eventually } from "../test/system/support/eventually.ts";
+import { guardProcessesIn, removeWithProcesses } from "../test/system/support/own-processes.ts";
+import { succeeded } from "../test/system/support/program.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({ options: { rounds: { type: "string", default: "9" } } });

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { parseArgs, promisify } from "node:util";
 
 import { directIo, frontOf, rangeOf, volumeBlockdev, volumeNode } from "../src/drivers/qemu/qemu-arguments.ts";
-import { eventually } from "../test/system/eventually.ts";
+import { eventually } from "../test/system/support/eventually.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({

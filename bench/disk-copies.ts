@@ -12,9 +12,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 
-import { Cluster } from "../test/system/cluster.ts";
-import { eventually } from "../test/system/eventually.ts";
-import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
+import { Cluster } from "../test/system/support/cluster.ts";
+import { eventually } from "../test/system/support/eventually.ts";
+import { endProcessesIn, guardProcessesIn } from "../test/system/support/own-processes.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({

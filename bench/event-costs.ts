@@ -14,11 +14,11 @@ import { basename, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs, promisify } from "node:util";
 
-import { Cluster, steadyLeader } from "../test/system/cluster.ts";
-import { eventually } from "../test/system/eventually.ts";
-import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
-import { blixard, succeeded } from "../test/system/program.ts";
-import type { TestNode } from "../test/system/test-node.ts";
+import { Cluster, steadyLeader } from "../test/system/support/cluster.ts";
+import { eventually } from "../test/system/support/eventually.ts";
+import { endProcessesIn, guardProcessesIn } from "../test/system/support/own-processes.ts";
+import { blixard, succeeded } from "../test/system/support/program.ts";
+import type { TestNode } from "../test/system/support/test-node.ts";
 
 const { values } = parseArgs({
   options: {

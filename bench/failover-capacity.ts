@@ -9,7 +9,7 @@ import { planFailover } from "../src/core/state-machine/decisions/failover/failo
 import { surveyFailovers } from "../src/core/state-machine/decisions/failover/failover-survey.ts";
 import { placeNew } from "../src/core/state-machine/decisions/placement/placement.ts";
 import { FailoverCluster, finish, replicated } from "../test/unit/core/state-machine/decisions/failover-cluster.ts";
-import { spec } from "../test/unit/core/state-machine/machine-log.ts";
+import { spec } from "../test/unit/core/state-machine/state-log.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({

@@ -15,9 +15,9 @@ import { parseArgs } from "node:util";
 import { ruleLimit } from "../src/core/state-machine/model/networks/firewall.ts";
 import { TapFirewall } from "../src/drivers/network/tap-firewall.ts";
 import { runTool } from "../src/drivers/network/tools.ts";
-import { makeNetwork } from "../test/system/machine-network.ts";
-import { succeeded } from "../test/system/program.ts";
-import { SmallMachine } from "../test/system/small-machine.ts";
+import { makeNetwork } from "../test/system/support/machine-network.ts";
+import { succeeded } from "../test/system/support/program.ts";
+import { SmallMachine } from "../test/system/support/small-machine.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({ options: { rounds: { type: "string", default: "9" } } });

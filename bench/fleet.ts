@@ -10,10 +10,10 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { gzipSync } from "node:zlib";
-import { Cluster } from "../test/system/cluster.ts";
-import { Fleet, roles, traceOf } from "../test/system/fleet.ts";
-import { guardProcessesIn, removeWithProcesses } from "../test/system/own-processes.ts";
-import type { TestNode } from "../test/system/test-node.ts";
+import { Cluster } from "../test/system/support/cluster.ts";
+import { Fleet, roles, traceOf } from "../test/system/support/fleet.ts";
+import { guardProcessesIn, removeWithProcesses } from "../test/system/support/own-processes.ts";
+import type { TestNode } from "../test/system/support/test-node.ts";
 import { machineCpuSeconds, usageOf } from "./children.ts";
 import { median, medians } from "./medians.ts";
 

@@ -11,10 +11,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 
-import { Cluster, steadyVms } from "../test/system/cluster.ts";
-import { eventually } from "../test/system/eventually.ts";
-import { createMarkedVm, diskOf, importMarkedImage, mib, waits } from "../test/system/marked-disk.ts";
-import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
+import { Cluster, steadyVms } from "../test/system/support/cluster.ts";
+import { eventually } from "../test/system/support/eventually.ts";
+import { createMarkedVm, diskOf, importMarkedImage, mib, waits } from "../test/system/support/marked-disk.ts";
+import { endProcessesIn, guardProcessesIn } from "../test/system/support/own-processes.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({

@@ -11,11 +11,11 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 import { rawOver, volumeBlockdev, volumeFileNode, volumeNode } from "../src/drivers/qemu/qemu-arguments.ts";
-import { keyName, writeKey } from "../src/drivers/qemu/replicas/link-key.ts";
-import { quorumOptions } from "../src/drivers/qemu/replicas/link-nodes.ts";
-import { NbdProcess, priority } from "../src/drivers/qemu/replicas/nbd-process.ts";
-import { eventually } from "../test/system/eventually.ts";
-import { freeAddress } from "../test/system/free-port.ts";
+import { keyName, writeKey } from "../src/drivers/qemu/links/link-key.ts";
+import { quorumOptions } from "../src/drivers/qemu/links/link-nodes.ts";
+import { NbdProcess, priority } from "../src/drivers/qemu/links/nbd-process.ts";
+import { eventually } from "../test/system/support/eventually.ts";
+import { freeAddress } from "../test/system/support/free-port.ts";
 import { median } from "./medians.ts";
 
 const bytes = 64 * 2 ** 20;

@@ -13,10 +13,10 @@ import { parseArgs } from "node:util";
 
 import { parseAddress } from "../src/transport/address.ts";
 import type { Connection } from "../src/transport/client.ts";
-import { Cluster } from "../test/system/cluster.ts";
-import { newId } from "../test/system/every-call.ts";
-import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
-import type { TestNode } from "../test/system/test-node.ts";
+import { Cluster } from "../test/system/support/cluster.ts";
+import { newId } from "../test/system/support/every-call.ts";
+import { endProcessesIn, guardProcessesIn } from "../test/system/support/own-processes.ts";
+import type { TestNode } from "../test/system/support/test-node.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({ options: { minutes: { type: "string", default: "1" } } });

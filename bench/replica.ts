@@ -11,12 +11,12 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
-import { Cluster } from "../test/system/cluster.ts";
-import { eventually } from "../test/system/eventually.ts";
-import { traceLines } from "../test/system/evidence.ts";
-import { endProcessesIn, guardProcessesIn, killIfThere, processesIn } from "../test/system/own-processes.ts";
-import { succeeded } from "../test/system/program.ts";
-import { SlowDisk } from "../test/system/slow-disk.ts";
+import { Cluster } from "../test/system/support/cluster.ts";
+import { eventually } from "../test/system/support/eventually.ts";
+import { traceLines } from "../test/system/support/evidence.ts";
+import { endProcessesIn, guardProcessesIn, killIfThere, processesIn } from "../test/system/support/own-processes.ts";
+import { succeeded } from "../test/system/support/program.ts";
+import { SlowDisk } from "../test/system/support/slow-disk.ts";
 import { median } from "./medians.ts";
 import { measureOverlappingWrites } from "./overlapping-writes.ts";
 

@@ -11,12 +11,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
 import { sinceBootMs } from "../src/drivers/boot-clock.ts";
-import { echoDisk } from "../test/system/boot-disk.ts";
-import { Cluster } from "../test/system/cluster.ts";
-import { eventually } from "../test/system/eventually.ts";
-import { newId } from "../test/system/every-call.ts";
-import { guardProcessesIn, isAlive, type OwnProcess } from "../test/system/own-processes.ts";
-import { processesIn, removeWithProcesses } from "../test/system/own-processes.ts";
+import { echoDisk } from "../test/system/support/boot-disk.ts";
+import { Cluster } from "../test/system/support/cluster.ts";
+import { eventually } from "../test/system/support/eventually.ts";
+import { newId } from "../test/system/support/every-call.ts";
+import { guardProcessesIn, isAlive, type OwnProcess } from "../test/system/support/own-processes.ts";
+import { processesIn, removeWithProcesses } from "../test/system/support/own-processes.ts";
 
 const { values } = parseArgs({
   options: { vms: { type: "string", default: "100" }, seconds: { type: "string", default: "20" } },

@@ -11,12 +11,12 @@ import { parseArgs } from "node:util";
 
 import { shardOf } from "../src/core/state-machine/model/kv/shard-layout.ts";
 import { openSession } from "../src/transport/session.ts";
-import { Cluster } from "../test/system/cluster.ts";
-import { eventually } from "../test/system/eventually.ts";
-import { newId } from "../test/system/every-call.ts";
-import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
-import { setShards, shardLeader, shardsOf, votersOf } from "../test/system/sharded-cluster.ts";
-import type { TestNode } from "../test/system/test-node.ts";
+import { Cluster } from "../test/system/support/cluster.ts";
+import { eventually } from "../test/system/support/eventually.ts";
+import { newId } from "../test/system/support/every-call.ts";
+import { endProcessesIn, guardProcessesIn } from "../test/system/support/own-processes.ts";
+import { setShards, shardLeader, shardsOf, votersOf } from "../test/system/support/sharded-cluster.ts";
+import type { TestNode } from "../test/system/support/test-node.ts";
 import { usageOf } from "./children.ts";
 import { median } from "./medians.ts";
 

@@ -12,9 +12,9 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { parseArgs } from "node:util";
 
-import { launchBrowser, startWebCommand } from "../test/system/browser.ts";
-import { Cluster } from "../test/system/cluster.ts";
-import { endProcessesIn, guardProcessesIn } from "../test/system/own-processes.ts";
+import { launchBrowser, startWebCommand } from "../test/system/support/browser.ts";
+import { Cluster } from "../test/system/support/cluster.ts";
+import { endProcessesIn, guardProcessesIn } from "../test/system/support/own-processes.ts";
 import { median } from "./medians.ts";
 
 const { values } = parseArgs({ options: { rounds: { type: "string", default: "11" } } });

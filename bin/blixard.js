@@ -1,15 +1,15 @@
 #!/bin/sh
 ":" //; if [ "$1 $2" = "node start" ]; then UV_THREADPOOL_SIZE=${UV_THREADPOOL_SIZE:-64} exec node --v8-pool-size=1 "$0" "$@"; fi; exec node "$0" "$@"
-// The shell runs the line above, which starts Node. For Node, the same line is a string and a comment. A daemon gets one
-// helper thread for V8 instead of four. Otherwise, when all of them compile, everything else on the machine waits for a
-// processor, including the writes of the cluster. This is an option of Node. With an option of V8, such as a size of the
-// heap, V8 would reject the code caches of the bundle and of Node's own modules.
+// The shell runs the line above, which starts Node. For Node, the same line is a string and a comment. A daemon gets
+// one helper thread for V8 instead of four. Otherwise, when all of them compile, everything else on the machine waits
+// for a processor, including the writes of the cluster. This is an option of Node. With an option of V8, such as a size
+// of the heap, V8 would reject the code caches of the bundle and of Node's own modules.
 //
-// A daemon also gets 64 threads for files instead of four. Each call to a storage pool that hangs keeps one of them, and
-// the log and the leases need the others.
+// A daemon also gets 64 threads for files instead of four. Each call to a storage pool that hangs keeps one of them,
+// and the log and the leases need the others.
 //
 // The program is one bundle. V8's code cache is used if this version of Node made it. Both reduce the time that a
-// command or the start of a daemon takes: see bin/bundle.js.
+// command or the start of a daemon takes: see bin/build/bundle.js.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -28,7 +28,7 @@ function readIfThere(file, encoding) {
   }
 }
 
-/** Returns the name of the bundle for a command: see bin/bundle.js. */
+/** Returns the name of the bundle for a command: see bin/build/bundle.js. */
 function kindOf([first, second]) {
   if (first === "node" && second === "start") return "daemon";
   return first === "verify" ? "verify" : "commands";

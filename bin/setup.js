@@ -1,8 +1,8 @@
 #!/usr/bin/env node
 // Installs missing packages and builds outdated files. A second run does nothing. It needs only Node and npm.
-import { BuildError, build, failBuild } from "./build.js";
-import { ensurePackages } from "./npm.js";
-import { ensureSqlite } from "./sqlite.js";
+import { BuildError, build, failBuild } from "./build/build.js";
+import { ensurePackages } from "./build/npm.js";
+import { ensureSqlite } from "./build/sqlite.js";
 
 function checkNode() {
   if (Number.parseInt(process.versions.node, 10) >= 26) return;

@@ -8,7 +8,10 @@ interface CommandRow {
   readonly badDay: string;
   /** Why `slow/week` does not give it. Without a reason, it must succeed there. */
   readonly notInWeek?: string;
-  /** Without it, the command needs a certain moment, and has its place in the scenario of `system/every-command.ts`. */
+  /**
+   * Without it, the command needs a certain moment, and has its place in the scenario of
+   * `system/support/every-command.ts`.
+   */
   readonly example?: Example;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Only `src/drivers/permits/destructive-calls.ts` can destroy data in the files of VMs, and only with a permit of the
- * gate (row D2). So no other code that knows where these files are may delete, rename, truncate or open one for
+ * Only `src/drivers/disks/permits/destructive-calls.ts` can destroy data in the files of VMs, and only with a permit of
+ * the gate (row D2). So no other code that knows where these files are may delete, rename, truncate or open one for
  * writing.
  */
 
@@ -15,8 +15,8 @@ const sources = readdirSync(src, { recursive: true, encoding: "utf8" })
   .sort()
   .map((path) => ({ path, text: readFileSync(join(src, path), "utf8") }));
 
-const calls = "drivers/permits/destructive-calls.ts";
-const dataFolder = /^drivers\/(?:volumes|snapshots|replicas|pools)\//;
+const calls = "drivers/disks/permits/destructive-calls.ts";
+const dataFolder = /^drivers\/disks\/(?:volumes|snapshots|copies|pools)\//;
 const dataPath =
   /\b(?:volumePath|volumeDirectory|volumeFile|snapshotPath|snapshotFolder(?:Name)?|patchDirectory|linkTarget)\b|["`/]disk\.raw["`]/;
 const destructive = /^(?:rm|unlink|rename|truncate|copyFile|cp|createWriteStream|writeWhole)(?:Sync)?$/;
@@ -31,15 +31,21 @@ const exempt: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   "drivers/qemu/qemu-driver.ts": [/^open\(path, "r\+"\)$/],
   "drivers/local-driver.ts": [/^openSync\(join\(dir\.path, command\.stdout/],
-  "drivers/pools/machine-pools.ts": [/^writeWhole\(/],
-  "drivers/pools/pool-directory.ts": [/^writeWhole\(join\(directory, markerFile\)/],
-  "drivers/pools/volume-relocation.ts": [/^renameSync\(at\(\w+Link\), at\(\w+Link\)\)$/, /^copyFile\(from, to\)$/],
-  "drivers/replicas/file-users.ts": [/^open\(join\(folderOf\(dir\), user\)/],
-  "drivers/replicas/stamp-file.ts": [/^writeWhole\(path, sector/],
-  "drivers/replicas/volume-patch.ts": [/^writeWhole\(join\(patchDirectory\(volume\), markerFile\)/],
+  "drivers/disks/pools/machine-pools.ts": [/^writeWhole\(/],
+  "drivers/disks/pools/pool-directory.ts": [/^writeWhole\(join\(directory, markerFile\)/],
+  "drivers/disks/pools/volume-relocation.ts": [
+    /^renameSync\(at\(\w+Link\), at\(\w+Link\)\)$/,
+    /^copyFile\(from, to\)$/,
+  ],
+  "drivers/disks/copies/file-users.ts": [/^open\(join\(folderOf\(dir\), user\)/],
+  "drivers/disks/copies/stamp-file.ts": [/^writeWhole\(path, sector/],
+  "drivers/disks/copies/volume-patch.ts": [/^writeWhole\(join\(patchDirectory\(volume\), markerFile\)/],
   "drivers/run-directory.ts": [/^unlinkSync\(join\(dir\.path, socketName\)\)$/, /^writeWhole\(join\(dir\.path, file\)/],
-  "drivers/snapshots/dirty-bitmaps.ts": [/^unlink\(join\(dir\.path, restingFile\)\)$/, /^writeWhole\(join\(dir\.path/],
-  "drivers/snapshots/reflink.ts": [/^copyFile\(from, to, constants\.COPYFILE_EXCL/],
+  "drivers/disks/snapshots/dirty-bitmaps.ts": [
+    /^unlink\(join\(dir\.path, restingFile\)\)$/,
+    /^writeWhole\(join\(dir\.path/,
+  ],
+  "drivers/disks/snapshots/reflink.ts": [/^copyFile\(from, to, constants\.COPYFILE_EXCL/],
 };
 
 function destructiveCalls(path: string, text: string): readonly string[] {
@@ -68,6 +74,8 @@ test("code that knows the files of VMs destroys nothing by itself", () => {
       .filter((call) => exempt[path]?.some((pattern) => pattern.test(call)) !== true)
       .map((call) => `${path}: ${call}`),
   );
+  expect(Object.keys(exempt).filter((path) => !knowing.some((it) => it.path === path))).toEqual([]);
+  expect(sources.filter(({ path }) => dataFolder.test(path)).length).toBeGreaterThan(40);
   expect(knowing.length).toBeGreaterThan(50);
   expect(found, `use a function of src/${calls}`).toEqual([]);
 });
@@ -85,17 +93,17 @@ test.each([
 
 test.each([
   ["as Permit", [calls]],
-  ["as DiskPermit", ["drivers/volumes/disk-gate.ts"]],
-  ["forMarkedPatch", [calls, "drivers/replicas/volume-patch.ts"]],
+  ["as DiskPermit", ["drivers/disks/volumes/disk-gate.ts"]],
+  ["forMarkedPatch", [calls, "drivers/disks/copies/volume-patch.ts"]],
   [
     "forDraft",
     [
       calls,
-      "drivers/pools/volume-relocation.ts",
-      "drivers/snapshots/view-copy.ts",
-      "drivers/snapshots/view-reading.ts",
-      "drivers/volumes/file-volume.ts",
-      "drivers/volumes/incoming-volume.ts",
+      "drivers/disks/pools/volume-relocation.ts",
+      "drivers/disks/snapshots/view-copy.ts",
+      "drivers/disks/snapshots/view-reading.ts",
+      "drivers/disks/volumes/file-volume.ts",
+      "drivers/disks/volumes/incoming-volume.ts",
     ],
   ],
 ])("only few files have `%s`, which is a permit without a check", (words, paths) => {

@@ -11,8 +11,8 @@ import { type ListObject, S3mini } from "s3mini";
 import { onTestFinished } from "vitest";
 import type { S3Access } from "../src/core/state-machine/model/disks/schedule-record.ts";
 import { s3Key } from "./s3-server.ts";
-import { eventually } from "./system/eventually.ts";
-import { freeAddress } from "./system/free-port.ts";
+import { eventually } from "./system/support/eventually.ts";
+import { freeAddress } from "./system/support/free-port.ts";
 
 export interface Minio {
   readonly access: S3Access;

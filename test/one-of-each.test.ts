@@ -118,6 +118,10 @@ describe.each(rules)("$rule", ({ pattern, samples, except }) => {
     expect(checked.flatMap(({ path, text }) => pattern.exec(text)?.[0].replace(/^/, `${path}: `) ?? [])).toEqual([]);
   });
 
+  test("each exception names a file", () => {
+    expect(except.filter((beginning) => !sources.some(({ path }) => path.startsWith(beginning)))).toEqual([]);
+  });
+
   test("the rule finds its samples", () => {
     expect(samples.filter((sample) => !pattern.test(sample))).toEqual([]);
   });

@@ -4,8 +4,8 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { eventually } from "./system/eventually.ts";
-import { freeAddress } from "./system/free-port.ts";
+import { eventually } from "./system/support/eventually.ts";
+import { freeAddress } from "./system/support/free-port.ts";
 
 export const s3Key = { accessKey: "AKIDOFTHETEST4711", secretKey: "s3cr3t+of/the-bucket-0815" };
 

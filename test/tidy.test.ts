@@ -1,4 +1,4 @@
-/** Checks the rules of the architecture (see "Folders" in docs/internals/architecture.md). */
+/** Checks the rules of docs/internals/architecture.md. */
 
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
@@ -26,6 +26,8 @@ const handwritten = sources.filter(({ path }) => !path.endsWith(".generated.ts")
 /** The records, values and texts of the cluster. They load no state, so all but the generic folders may use them. */
 const isVocabulary = (path: string): boolean => /^core\/state-machine\/(?:model|texts)\//.test(path);
 const genericFolders = ["core/raft", "log-store", "trace", "checker/tla", "checker/verify"];
+
+const pureFolders = ["core", "checker/tla"];
 
 /** The client, and what stands on it beside the command line or below it. */
 const withoutCommandLine = ["client", "client/backup", "client/settings", "client/importers", "client/apply", "web"];
@@ -144,21 +146,23 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
 const layers: Readonly<Record<string, readonly string[]>> = {
   "core/state-machine": ["texts", "model", "tables", "state", "decisions", ""],
   "core/worker": ["", "lease", "duties", "vms"],
-  daemon: ["host", "metrics", "requests", "worker", "leases", "membership", "shards", "services", ""],
+  daemon: ["host", "metrics", "requests", "worker", "leases", "membership", "traces", "web", "shards", "services", ""],
   cli: ["flags", "terminal", "session", "views", "work", "demo"],
   sim: ["world", "disk", "node", "upgrade", "faults", "clients", "shards", "", "planted"],
   "log-store": ["disk", "log", "rows", ""],
   "checker/tla": ["values", "parse", "compile", "builtins", "generate", "search", ""],
   "checker/verify": ["history", "objects", "", "report", "follow", "foreign", "model"],
-  drivers: ["permits", "images", "", "pools", "network", "qemu", "ceph"],
+  drivers: ["disks/permits", "images", "", "disks/pools", "network", "qemu", "ceph"],
   web: ["", "timeline", "views", "api", "server", "page"],
 };
 
 /** Folders that only sort the layer "" by topic. */
 const topics: Readonly<Record<string, readonly string[]>> = {
   "checker/verify": ["checkpoints", "explanations", "gaps", "tlc"],
-  drivers: ["confinement", "guests", "replicas", "snapshots", "volumes"],
+  drivers: ["confinement", "guests", "supervision", "disks/copies", "disks/snapshots", "disks/volumes"],
 };
+
+const innerFoldersOf = (folder: string) => [...(layers[folder] ?? []), ...(topics[folder] ?? [])];
 
 /**
  * Folders whose files may import each other in a cycle. Expressions contain expressions, so the first two recurse. In
@@ -215,14 +219,56 @@ describe("folders", () => {
     expect(folders.filter((folder) => folderRules[folder] === undefined)).toEqual([]);
   });
 
-  test("the diagram has every folder before those that it may import, so folders form no cycle", () => {
-    const [, diagram] = /```text\n([^`]*)/.exec(readFileSync(join(root, "docs/internals/architecture.md"), "utf8"))!;
-    const order: string[] = diagram!.replaceAll(/^.*? {2}/gm, "").match(/[a-z/-]+/g)!;
-    expect(order.toSorted()).toEqual(Object.keys(folderRules).sort());
-    const upwards = Object.entries(folderRules).flatMap(([folder, { uses, types }]) =>
-      [...uses, ...types].filter((to) => order.indexOf(to) < order.indexOf(folder)).map((to) => `${folder} → ${to}`),
+  test("src has the fourteen folders with which the architecture begins", () => {
+    const page = readFileSync(join(root, "docs/internals/architecture.md"), "utf8");
+    const listed = [...page.split("\n## ")[0]!.matchAll(/^\| `([a-z-]+)` \|/gm)].map(([, folder]) => folder);
+    expect(listed.toSorted()).toEqual(readdirSync(src).sort());
+    expect(listed).toHaveLength(14);
+  });
+
+  test("core imports values only from base, and nothing from base/os", () => {
+    const outside = imports.filter(({ from, to }) => from.startsWith("core/") && !to.startsWith("core/"));
+    const wrong = outside.filter(
+      ({ to, typeOnly }) => to.startsWith("base/os/") || !(typeOnly || to.startsWith("base/")),
     );
-    expect(upwards).toEqual([]);
+    expect(outside.length).toBeGreaterThan(100);
+    expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
+  });
+
+  test("checker imports only trace and base, so none of the code that it checks", () => {
+    const outside = imports.filter(({ from, to }) => from.startsWith("checker/") && !to.startsWith("checker/"));
+    expect([...new Set(outside.map(({ to }) => to.split("/")[0]))].sort()).toEqual(["base", "trace"]);
+  });
+
+  test("every folder that a rule names has a file", () => {
+    const named = [
+      ...Object.entries(folderRules).flatMap(([folder, { uses, types }]) => [folder, ...uses, ...types]),
+      ...Object.keys({ ...layers, ...topics }).flatMap((folder) =>
+        innerFoldersOf(folder).map((it) => join(folder, it)),
+      ),
+      ...genericFolders,
+      ...pureFolders,
+      ...withoutCommandLine,
+      ...areasWithCycles,
+    ];
+    expect(named.filter((folder) => !sources.some(({ path }) => path.startsWith(join(folder, "/"))))).toEqual([]);
+    expect(sources.some(({ path }) => isVocabulary(path))).toBe(true);
+  });
+
+  test("every path in this file exists", () => {
+    const tops = readdirSync(src).join("|");
+    const paths = readFileSync(import.meta.filename, "utf8").match(new RegExp(`(?<=")(?:${tops})/[\\w/.-]*`, "g"))!;
+    expect(paths.filter((named) => !sources.some(({ path }) => path.startsWith(named)))).toEqual([]);
+  });
+
+  test("the rules allow no cycle of folders", () => {
+    const allowed = (folder: string) => [...folderRules[folder]!.uses, ...folderRules[folder]!.types];
+    const reachesItself = (folder: string): boolean => {
+      const reached = new Set(allowed(folder));
+      for (const other of reached) for (const next of allowed(other)) reached.add(next);
+      return reached.has(folder);
+    };
+    expect(Object.keys(folderRules).filter(reachesItself)).toEqual([]);
   });
 
   test("no folder has more than 50 modules side by side", () => {
@@ -252,8 +298,10 @@ describe("folders", () => {
 
   test("inside a folder, code imports only its own layer and lower ones", () => {
     const layerOf = (path: string): string => {
-      const inner = relative(folderOf(path), path).split("/").slice(0, -1)[0] ?? "";
-      return topics[folderOf(path)]?.includes(inner) ? "" : inner;
+      const folder = folderOf(path);
+      const [first = "", second] = relative(folder, path).split("/").slice(0, -1);
+      const inner = innerFoldersOf(folder).includes(`${first}/${second}`) ? `${first}/${second}` : first;
+      return topics[folder]?.includes(inner) ? "" : inner;
     };
     const wrong = imports.filter(({ from, to, typeOnly }) => {
       const order = layers[folderOf(from)];
@@ -275,23 +323,6 @@ describe("folders", () => {
     };
     const checked = [...targets.keys()].filter((file) => !areasWithCycles.some((area) => file.startsWith(area)));
     expect(checked.filter(reachesItself)).toEqual([]);
-  });
-
-  test("verify and tla import none of the code that they check", () => {
-    const checked = [
-      "core/raft",
-      "core/state-machine",
-      "core/worker",
-      "core/member",
-      "core/loops",
-      "daemon",
-      "log-store",
-      "transport",
-    ];
-    const wrong = imports.filter(
-      ({ from, to }) => ["checker/verify", "checker/tla"].includes(folderOf(from)) && checked.includes(folderOf(to)),
-    );
-    expect(wrong.map(({ from, to }) => `${from} → ${to}`)).toEqual([]);
   });
 
   test("the model and the texts load no other code of the state machine", () => {
@@ -381,17 +412,7 @@ describe("front ends", () => {
 });
 
 describe("pure folders", () => {
-  const pure = handwritten.filter(({ path }) =>
-    [
-      "core/raft",
-      "core/state-machine",
-      "core/worker",
-      "checker/tla",
-      "core/member",
-      "core/loops",
-      "core/retention",
-    ].includes(folderOf(path)),
-  );
+  const pure = handwritten.filter(({ path }) => pureFolders.some((folder) => path.startsWith(`${folder}/`)));
   const banned: readonly (readonly [string, RegExp])[] = [
     ["async functions", /\basync\b|\bawait\b|\bPromise\b/],
     ["clock", /\bDate\b|\bperformance\b|\bhrtime\b/],

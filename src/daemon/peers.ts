@@ -20,7 +20,7 @@ import type { Question } from "./requests/requests.ts";
 import { SnapshotSender } from "./host/snapshot-sender.ts";
 import { groupName } from "../core/state-machine/model/kv/shard-layout.ts";
 import type { ShardQuestion, Shards } from "./shards/shards.ts";
-import type { ScrubProgress } from "../drivers/replicas/scrub-progress.ts";
+import type { ScrubProgress } from "../drivers/disks/copies/scrub-progress.ts";
 import { cephVolumeShapes, writerShapes } from "../core/state-machine/model/disks/ceph-volume-record.ts";
 import type { DiskFault } from "../core/state-machine/model/disks/volume-record.ts";
 import type { OwnFile } from "../core/state-machine/model/disks/destruction.ts";

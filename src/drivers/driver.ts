@@ -19,11 +19,11 @@ import type {
 import type { QemuObservation } from "../core/state-machine/model/vms/observation.ts";
 import type { Volume } from "../core/state-machine/model/disks/volume-layout.ts";
 import type { DeviceCount, Reading } from "../monitoring/usage/meter.ts";
-import type { FillPace } from "./replicas/fill-pace.ts";
+import type { FillPace } from "./disks/copies/fill-pace.ts";
 import type { Freeze } from "./guests/freeze-result.ts";
-import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/point-in-time-view.ts";
+import type { PointInTimeView, BitmapTracker, WriteTracking } from "./disks/snapshots/point-in-time-view.ts";
 import type { DiskFault } from "../core/state-machine/model/disks/volume-record.ts";
-import type { Permit } from "./permits/destructive-calls.ts";
+import type { Permit } from "./disks/permits/destructive-calls.ts";
 import type {
   Destruction,
   FileKind,
@@ -47,7 +47,7 @@ export interface DiskPermit extends Permit {
   readonly dir: RunDir;
 }
 
-/** What the gate (`volumes/disk-gate.ts`) and the layout note need from the cluster, for the files of one VM. */
+/** What the gate (`disks/volumes/disk-gate.ts`) and the layout note need from the cluster, for the files of one VM. */
 export interface DiskRecords {
   standing(): Standing;
   /** Returns the disks of the VM; undefined if the log has no such VM, or does not record its volume. */

@@ -3,13 +3,13 @@
 import type { VmExit } from "../core/state-machine/model/records.ts";
 import { ignore } from "../base/os/expected-errors.ts";
 import type { RunDir } from "./driver.ts";
-import { removeFreezer } from "./freezer.ts";
-import { type GuardedEnd, guardedEnd } from "./guard.ts";
-import { isPastDeadline } from "./lease-file.ts";
+import { removeFreezer } from "./supervision/freezer.ts";
+import { type GuardedEnd, guardedEnd } from "./supervision/guard.ts";
+import { isPastDeadline } from "./supervision/lease-file.ts";
 import type { Mechanism } from "./mechanism.ts";
 import { readAsked, readExit, readIdentity, writeJson } from "./run-directory.ts";
 import { type Evidence, exitFrom } from "./vm-exit.ts";
-import { readFenced } from "./watchdog.ts";
+import { readFenced } from "./supervision/watchdog.ts";
 
 /**
  * Determines how the VM ended, and stores the result, so that later calls return the same, also after a restart of the

@@ -5,7 +5,7 @@ import { consolePath } from "./guests/console-log.ts";
 import type { RunDir } from "./driver.ts";
 import { processIdentity, readExit, readIdentity, readJson } from "./run-directory.ts";
 import { commandLine, processState, recognize } from "./vm-process.ts";
-import { readWatchdog } from "./watchdog.ts";
+import { readWatchdog } from "./supervision/watchdog.ts";
 
 export interface InspectedRun {
   readonly directory: string;

@@ -15,11 +15,11 @@ import {
   removeArrivingVolume,
   requireVolume,
   requireWholeCopy,
-} from "./volumes/volume-file.ts";
+} from "./disks/volumes/volume-file.ts";
 import type { Adoption, Launch, Probe, RunDir, VmDriver, VmHandle, VmIdentity } from "./driver.ts";
 import { establishExit } from "./establish-exit.ts";
-import { prepareFreezer } from "./freezer.ts";
-import { keeperTools, startGuarded, type StartedVm, vmEnvironment } from "./guard.ts";
+import { prepareFreezer } from "./supervision/freezer.ts";
+import { keeperTools, startGuarded, type StartedVm, vmEnvironment } from "./supervision/guard.ts";
 import { type Mechanism, type VmCommand, wrapped } from "./mechanism.ts";
 import { isOfFormerBoot, presentBoot } from "./present-boot.ts";
 import {
@@ -39,15 +39,15 @@ import {
 import { spawned, SupervisedVm } from "./supervised-vm.ts";
 import { checkSpec } from "./vm-name.ts";
 import { moveGuardIntoScope } from "./vm-scope.ts";
-import { Watchdog } from "./watchdog.ts";
+import { Watchdog } from "./supervision/watchdog.ts";
 import { findVmProcess, isRunning, processState, recognize, signalVm } from "./vm-process.ts";
 import { kindOf, titleOf } from "../base/workload-name.ts";
-import { makeVolumeDirectory, unlessStalled } from "./volumes/volume-directory.ts";
-import { volumeOf } from "./volumes/volume-choice.ts";
-import type { VolumeStore } from "./volumes/volume-store.ts";
+import { makeVolumeDirectory, unlessStalled } from "./disks/volumes/volume-directory.ts";
+import { volumeOf } from "./disks/volumes/volume-choice.ts";
+import type { VolumeStore } from "./disks/volumes/volume-store.ts";
 import { withOrdinaryOomScore } from "../base/os/oom-score.ts";
 import { grant } from "./confinement/confined-directory.ts";
-import { permitDestruction } from "./volumes/disk-gate.ts";
+import { permitDestruction } from "./disks/volumes/disk-gate.ts";
 
 /**
  * Creates a driver that runs each VM as a process in its own session. `mechanism` contains the differences between

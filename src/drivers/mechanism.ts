@@ -19,7 +19,7 @@ import type {
   WaitingDisks,
 } from "./driver.ts";
 import type { Agent } from "./guests/guest-agent.ts";
-import type { PointInTimeView, BitmapTracker, WriteTracking } from "./snapshots/point-in-time-view.ts";
+import type { PointInTimeView, BitmapTracker, WriteTracking } from "./disks/snapshots/point-in-time-view.ts";
 import type { Evidence, ExitRecord } from "./vm-exit.ts";
 import type { QemuObservation } from "../core/state-machine/model/vms/observation.ts";
 import type { DiskFault } from "../core/state-machine/model/disks/volume-record.ts";

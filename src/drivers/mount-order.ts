@@ -14,8 +14,8 @@ import { readFile, realpath } from "node:fs/promises";
 import { promisify } from "node:util";
 
 import { hangMs } from "../base/time-limits.ts";
-import { vmEnvironment } from "./guard.ts";
-import type { MachinePools } from "./pools/machine-pools.ts";
+import { vmEnvironment } from "./supervision/guard.ts";
+import type { MachinePools } from "./disks/pools/machine-pools.ts";
 import { ownService } from "./vm-scope.ts";
 
 const checkEveryMs = 2_000;

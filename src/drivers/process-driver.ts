@@ -12,7 +12,7 @@ import { fileURLToPath } from "node:url";
 import { UserError } from "../base/errors.ts";
 import type { Program } from "../core/state-machine/model/records.ts";
 import type { RunDir, VmDriver, VmIdentity } from "./driver.ts";
-import { parentLink } from "./guard.ts";
+import { parentLink } from "./supervision/guard.ts";
 import { localDriver } from "./local-driver.ts";
 import type { Mechanism, VmCommand, VmControl } from "./mechanism.ts";
 import { type ProgramUser, makeWorkDirectory, removeWorkDirectory } from "./confinement/program-user.ts";

@@ -62,8 +62,8 @@ import {
   volumeDirectory,
   volumeFile,
   volumeName,
-} from "./volumes/volume-directory.ts";
-import { forTemporary, removeTree, renameOver } from "./permits/destructive-calls.ts";
+} from "./disks/volumes/volume-directory.ts";
+import { forTemporary, removeTree, renameOver } from "./disks/permits/destructive-calls.ts";
 
 /** The identity on disk. `pid` is null until the process exists. */
 export interface StoredIdentity {

@@ -18,7 +18,7 @@ import { titleOf } from "../base/workload-name.ts";
 import type { VmSpec } from "../core/state-machine/model/records.ts";
 import { fallBack, ignore } from "../base/os/expected-errors.ts";
 import type { RunDir, VmIdentity } from "./driver.ts";
-import { runningGuard, vmEnvironment } from "./guard.ts";
+import { runningGuard, vmEnvironment } from "./supervision/guard.ts";
 import { cgroupOf } from "../base/os/cgroups.ts";
 import type { VmCommand } from "./mechanism.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Validation of trace lines by their JSON Schema. Compiling the schema takes a quarter of the time of a short
- * verification, so the bundles contain the compiled function (`bin/bundle.js`).
+ * verification, so the bundles contain the compiled function (`bin/build/bundle.js`).
  */
 
 import { Ajv2020, type CodeOptions, type ValidateFunction } from "ajv/dist/2020.js";

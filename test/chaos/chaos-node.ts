@@ -4,10 +4,10 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, existsSync, openSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 
-import { eventually } from "../system/eventually.ts";
-import { guestsIn } from "../system/evidence.ts";
-import { killIfThere } from "../system/own-processes.ts";
-import { type LaunchOptions, TestNode } from "../system/test-node.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { guestsIn } from "../system/support/evidence.ts";
+import { killIfThere } from "../system/support/own-processes.ts";
+import { type LaunchOptions, TestNode } from "../system/support/test-node.ts";
 import type { Hosts } from "./hosts.ts";
 import type { NodeFaultKind } from "./schedule.ts";
 

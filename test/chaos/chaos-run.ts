@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { checkLinearizability } from "../../src/checker/verify/history/linearizability.ts";
 import { linearizabilityText } from "../../src/checker/verify/history/linear-report.ts";
 import { writeHistory } from "../histories/history-lines.ts";
-import { eventually } from "../system/eventually.ts";
-import { guestsIn } from "../system/evidence.ts";
-import { blixard } from "../system/program.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { guestsIn } from "../system/support/evidence.ts";
+import { blixard } from "../system/support/program.ts";
 import { type ChaosNode, pass } from "./chaos-node.ts";
 import { Fleet, reasonOf } from "./fleet.ts";
 import type { Hosts } from "./hosts.ts";
@@ -23,7 +23,7 @@ import {
   nodeFaults,
 } from "./schedule.ts";
 import { Workload } from "./workload.ts";
-import { isFrozen } from "../system/freezer-here.ts";
+import { isFrozen } from "../system/support/freezer-here.ts";
 
 export interface ChaosOptions {
   readonly directory: string;

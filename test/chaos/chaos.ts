@@ -13,7 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { endProcessesIn, guardProcessesIn } from "../system/own-processes.ts";
+import { endProcessesIn, guardProcessesIn } from "../system/support/own-processes.ts";
 import { ChaosNode, canSkewClocks } from "./chaos-node.ts";
 import { type ChaosReport, ChaosRun } from "./chaos-run.ts";
 import { runDamageSearch } from "./damage-search.ts";
@@ -22,7 +22,7 @@ import { Hosts, clientHost, whyNoHosts } from "./hosts.ts";
 import { runOperator } from "./operator.ts";
 import { type FaultKind, faultKinds } from "./schedule.ts";
 import { runVolumes } from "./volumes.ts";
-import { missingForQemu } from "../system/qemu-here.ts";
+import { missingForQemu } from "../system/support/qemu-here.ts";
 
 const { values } = parseArgs({
   options: {

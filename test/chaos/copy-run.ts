@@ -8,11 +8,11 @@ import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { Chance } from "../../src/sim/world/chance.ts";
-import type { Cluster } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { guestsIn } from "../system/evidence.ts";
-import { endProcessesIn, killIfThere, processesIn, isAlive } from "../system/own-processes.ts";
-import type { TestNode } from "../system/test-node.ts";
+import type { Cluster } from "../system/support/cluster.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { guestsIn } from "../system/support/evidence.ts";
+import { endProcessesIn, killIfThere, processesIn, isAlive } from "../system/support/own-processes.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 import { pass } from "./chaos-node.ts";
 import { areasMib } from "./flushed-blocks.ts";
 import { dieInMove, moveDeaths } from "./move-deaths.ts";

@@ -13,7 +13,7 @@ import {
   truncateSync,
 } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import type { TestNode } from "../system/test-node.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 import type { Harm } from "./damage-plan.ts";
 import { type DamageSite, diskFile } from "./damage-site.ts";
 

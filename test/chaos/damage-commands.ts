@@ -3,8 +3,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { quotedCommands } from "../advice-check.ts";
-import type { Json } from "../system/program.ts";
-import type { TestNode } from "../system/test-node.ts";
+import type { Json } from "../system/support/program.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 import { pass } from "./chaos-node.ts";
 import type { CommandName, Role } from "./damage-plan.ts";
 import { type DamageSite, poolName } from "./damage-site.ts";

@@ -9,7 +9,7 @@
  * closed, puts files behind symbolic links, and adds commands that stop daemons and machines.
  *
  * Steps name roles, such as "the replica". The round finds the worker when it plays the step. Any change of this file
- * gives the seeds other plans; `test/system/chaos-damage.test.ts` says which seeds must then be found again.
+ * gives the seeds other plans; `test/system/chaos/chaos-damage.test.ts` says which seeds must then be found again.
  */
 
 import { Chance } from "../../src/sim/world/chance.ts";

@@ -8,10 +8,10 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { vmJson } from "../../src/cli/views/vms/vm-view.ts";
-import { eventually, within } from "../system/eventually.ts";
-import { writeAt } from "../system/marked-disk.ts";
-import type { Json } from "../system/program.ts";
-import type { TestNode } from "../system/test-node.ts";
+import { eventually, within } from "../system/support/eventually.ts";
+import { writeAt } from "../system/support/marked-disk.ts";
+import type { Json } from "../system/support/program.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 import { pass } from "./chaos-node.ts";
 import { AdminFiles, type Target } from "./damage-actions.ts";
 import { commands, type Desk, takeBackups } from "./damage-commands.ts";

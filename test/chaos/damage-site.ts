@@ -8,13 +8,19 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, realpathSync, statSy
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { missingProgram } from "../optional-programs.ts";
-import { Cluster, shortLeases } from "../system/cluster.ts";
-import { atThisPace, eventually } from "../system/eventually.ts";
-import { endProcessesIn, guardProcessesIn, isAlive, killIfThere, processesIn } from "../system/own-processes.ts";
-import { filesIn, poolPath } from "../system/pool-files.ts";
-import { blixard, programUnderTest, succeeded } from "../system/program.ts";
-import type { TestNode } from "../system/test-node.ts";
-import { withTestMonitor } from "../system/written-vm.ts";
+import { Cluster, shortLeases } from "../system/support/cluster.ts";
+import { atThisPace, eventually } from "../system/support/eventually.ts";
+import {
+  endProcessesIn,
+  guardProcessesIn,
+  isAlive,
+  killIfThere,
+  processesIn,
+} from "../system/support/own-processes.ts";
+import { filesIn, poolPath } from "../system/support/pool-files.ts";
+import { blixard, programUnderTest, succeeded } from "../system/support/program.ts";
+import type { TestNode } from "../system/support/test-node.ts";
+import { withTestMonitor } from "../system/support/written-vm.ts";
 import type { MarkedFile } from "./data-ledger.ts";
 import { hasFoundNoDisk, type Mark, markingDisk, marksIn, readyText } from "./marking-guest.ts";
 

@@ -1,8 +1,8 @@
 /** The nodes of a run: the members of the cluster, and spare nodes that replace removed ones. */
 
-import { blixard, succeeded } from "../system/program.ts";
-import type { Json, Outcome } from "../system/program.ts";
-import { eventually } from "../system/eventually.ts";
+import { blixard, succeeded } from "../system/support/program.ts";
+import type { Json, Outcome } from "../system/support/program.ts";
+import { eventually } from "../system/support/eventually.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
 import type { ChaosNode } from "./chaos-node.ts";
 
@@ -108,7 +108,9 @@ export class Fleet {
     return joined.status === 0 ? null : reasonOf(joined);
   }
 
-  /** Repeats the join of a member that has no entries yet, as docs/how-to/setup.md advises. Throws if it fails again. */
+  /**
+   * Repeats the join of a member that has no entries yet, as docs/how-to/setup.md advises. Throws if it fails again.
+   */
   async #finishJoin(node: ChaosNode, seed: ChaosNode): Promise<void> {
     const token = this.#unfinishedJoins.get(node);
     if (token === undefined || (await node.groupStatus()).appliedIndex > 0) return;

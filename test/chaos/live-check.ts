@@ -2,8 +2,8 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { setPriority } from "node:os";
-import { eventually } from "../system/eventually.ts";
-import { programFile } from "../system/program.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { programFile } from "../system/support/program.ts";
 
 interface State {
   readonly kind: string;

@@ -1,12 +1,13 @@
 /**
- * Cuts links between daemons on one loopback interface, and leaves those of clients alone. Each daemon runs with a group
- * id of its own, by which the packet filter knows its connections. Use it only in a network namespace of the test.
+ * Cuts links between daemons on one loopback interface, and leaves those of clients alone. Each daemon runs with a
+ * group id of its own, by which the packet filter knows its connections. Use it only in a network namespace of the
+ * test.
  */
 
 import { execFileSync } from "node:child_process";
 
 import { missingProgram } from "../optional-programs.ts";
-import type { TestNode } from "../system/test-node.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 
 const groupOf = ({ name }: TestNode): number => 61_000 + Number(name.slice(1));
 const portOf = ({ address }: TestNode): string => address.slice(address.lastIndexOf(":") + 1);

@@ -1,6 +1,6 @@
 /** A guest that is only a boot sector, and leaves marks on its disks that can be found in any file at any offset. */
 
-import { bootDisk } from "../system/boot-disk.ts";
+import { bootDisk } from "../system/support/boot-disk.ts";
 
 /**
  * Each boot draws an id, and takes the next free sector in two areas of each of its first six disks: at the beginning,

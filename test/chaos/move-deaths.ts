@@ -8,11 +8,11 @@ import { join } from "node:path";
 
 import type { Chance } from "../../src/sim/world/chance.ts";
 import { recover, tryOr } from "../../src/base/os/expected-errors.ts";
-import type { Cluster } from "../system/cluster.ts";
-import { atThisPace, eventually } from "../system/eventually.ts";
-import { guestsIn } from "../system/evidence.ts";
-import { endProcessesIn, killIfThere, processesIn } from "../system/own-processes.ts";
-import type { TestNode } from "../system/test-node.ts";
+import type { Cluster } from "../system/support/cluster.ts";
+import { atThisPace, eventually } from "../system/support/eventually.ts";
+import { guestsIn } from "../system/support/evidence.ts";
+import { endProcessesIn, killIfThere, processesIn } from "../system/support/own-processes.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 import { pass } from "./chaos-node.ts";
 import type { WritingVm } from "./writing-vm.ts";
 

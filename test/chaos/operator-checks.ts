@@ -2,7 +2,7 @@
 
 import { isErrorCode } from "../../src/base/errors.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
-import type { Json, Outcome } from "../system/program.ts";
+import type { Json, Outcome } from "../system/support/program.ts";
 
 type Result = Pick<Outcome, "status" | "stdout" | "stderr">;
 

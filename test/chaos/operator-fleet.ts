@@ -2,11 +2,11 @@
 
 import type { Chance } from "../../src/sim/world/chance.ts";
 import type { GroupStatus } from "../../src/transport/messages.generated.ts";
-import type { Cluster } from "../system/cluster.ts";
-import { guestsIn } from "../system/evidence.ts";
-import { killIfThere, processesIn } from "../system/own-processes.ts";
-import type { Outcome } from "../system/program.ts";
-import type { TestNode } from "../system/test-node.ts";
+import type { Cluster } from "../system/support/cluster.ts";
+import { guestsIn } from "../system/support/evidence.ts";
+import { killIfThere, processesIn } from "../system/support/own-processes.ts";
+import type { Outcome } from "../system/support/program.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 import { pass } from "./chaos-node.ts";
 
 const faultKinds = ["kill", "kill", "kill-leader", "stop", "machine", "machine", "guest", "site"] as const;

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { missingProgram } from "../optional-programs.ts";
-import { endProcessesIn, guardProcessesIn } from "../system/own-processes.ts";
+import { endProcessesIn, guardProcessesIn } from "../system/support/own-processes.ts";
 import { BadDayRound } from "./bad-day-round.ts";
 import { OperatorRound, type RoundReport } from "./operator-round.ts";
 import { canHaveOwnNetwork, runInOwnNetwork } from "./own-network.ts";

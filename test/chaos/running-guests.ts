@@ -6,9 +6,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { guestsIn } from "../system/evidence.ts";
-import { isFrozen } from "../system/freezer-here.ts";
-import type { OwnProcess } from "../system/own-processes.ts";
+import { guestsIn } from "../system/support/evidence.ts";
+import { isFrozen } from "../system/support/freezer-here.ts";
+import type { OwnProcess } from "../system/support/own-processes.ts";
 
 /** Returns the processes in `directory` in which the guest of the VM `uuid` runs. More than one is an error. */
 export function runningGuests(directory: string, uuid: string): readonly OwnProcess[] {

@@ -9,11 +9,11 @@ import { join } from "node:path";
 
 import { Chance } from "../../src/sim/world/chance.ts";
 import { recover, tryOr } from "../../src/base/os/expected-errors.ts";
-import type { Cluster } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { guestsIn } from "../system/evidence.ts";
-import { killIfThere, processesIn } from "../system/own-processes.ts";
-import type { TestNode } from "../system/test-node.ts";
+import type { Cluster } from "../system/support/cluster.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { guestsIn } from "../system/support/evidence.ts";
+import { killIfThere, processesIn } from "../system/support/own-processes.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 import { pass } from "./chaos-node.ts";
 import type { DeathKind, PlannedDeath } from "./death-plan.ts";
 import { areasMib, bytesBefore } from "./flushed-blocks.ts";

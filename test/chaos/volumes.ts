@@ -4,10 +4,10 @@ import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { Cluster, steadyLeader } from "../system/cluster.ts";
-import { atThisPace } from "../system/eventually.ts";
-import { endProcessesIn, guardProcessesIn } from "../system/own-processes.ts";
-import { missingForQemu } from "../system/qemu-here.ts";
+import { Cluster, steadyLeader } from "../system/support/cluster.ts";
+import { atThisPace } from "../system/support/eventually.ts";
+import { endProcessesIn, guardProcessesIn } from "../system/support/own-processes.ts";
+import { missingForQemu } from "../system/support/qemu-here.ts";
 import { drawDeaths } from "./death-plan.ts";
 import { type VolumeReport, VolumeRun } from "./volume-run.ts";
 import type { WritingDriver } from "./writing-vm.ts";

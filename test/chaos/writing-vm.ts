@@ -3,7 +3,7 @@
 import { connectClient } from "../../src/transport/client.ts";
 import type { UserError } from "../../src/base/errors.ts";
 import type { VmExecChunk } from "../../src/transport/messages.generated.ts";
-import { within } from "../system/eventually.ts";
+import { within } from "../system/support/eventually.ts";
 import { pass } from "./chaos-node.ts";
 import { FlushedBlocks, foundAll, writerScript } from "./flushed-blocks.ts";
 

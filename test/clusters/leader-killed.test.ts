@@ -3,13 +3,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, beforeEach, expect, test } from "vitest";
 import { connectClient } from "../../src/transport/client.ts";
-import { type Cluster, patientLeases } from "../system/cluster.ts";
-import { atThisPace } from "../system/eventually.ts";
-import { traceLines } from "../system/evidence.ts";
-import { isAlive } from "../system/own-processes.ts";
-import { useRun } from "../system/run.ts";
-import type { TestNode } from "../system/test-node.ts";
-import { WriteStream } from "../system/write-stream.ts";
+import { type Cluster, patientLeases } from "../system/support/cluster.ts";
+import { atThisPace } from "../system/support/eventually.ts";
+import { traceLines } from "../system/support/evidence.ts";
+import { isAlive } from "../system/support/own-processes.ts";
+import { useRun } from "../system/support/run.ts";
+import type { TestNode } from "../system/support/test-node.ts";
+import { WriteStream } from "../system/support/write-stream.ts";
 
 const run = useRun();
 let cluster: Cluster;

@@ -7,12 +7,12 @@ import { join } from "node:path";
 import { beforeAll, beforeEach, expect, test } from "vitest";
 import { processState } from "../../src/drivers/vm-process.ts";
 import { connectClient } from "../../src/transport/client.ts";
-import { type Cluster, steadyVms } from "../system/cluster.ts";
-import { eventually, within } from "../system/eventually.ts";
-import { isAlive, killIfThere } from "../system/own-processes.ts";
-import { type Json, expectRefusal, programFile, succeeded } from "../system/program.ts";
-import { useRun } from "../system/run.ts";
-import { guestsIn, traceLines } from "../system/evidence.ts";
+import { type Cluster, steadyVms } from "../system/support/cluster.ts";
+import { eventually, within } from "../system/support/eventually.ts";
+import { isAlive, killIfThere } from "../system/support/own-processes.ts";
+import { type Json, expectRefusal, programFile, succeeded } from "../system/support/program.ts";
+import { useRun } from "../system/support/run.ts";
+import { guestsIn, traceLines } from "../system/support/evidence.ts";
 import { sampleBytes } from "../seeds.ts";
 
 const run = useRun();

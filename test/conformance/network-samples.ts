@@ -8,7 +8,7 @@ import type { Command } from "../../src/core/state-machine/model/commands.ts";
 import type { Claims } from "../../src/core/state-machine/model/networks/vm-claims.ts";
 import { simulate } from "../../src/sim/simulate.ts";
 import type { SimulationParts } from "../../src/sim/simulation-parts.ts";
-import { create, name } from "../unit/core/state-machine/machine-log.ts";
+import { create, name } from "../unit/core/state-machine/state-log.ts";
 import { damage, keep } from "./make-samples.ts";
 import type { Files } from "./sample-files.ts";
 

@@ -5,13 +5,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { shardOf } from "../../src/core/state-machine/model/kv/shard-layout.ts";
-import { Cluster, shortLeases, steadyLeader, steadyVms } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { newId } from "../system/every-call.ts";
-import { isFrozen } from "../system/freezer-here.ts";
-import { endProcessesIn } from "../system/own-processes.ts";
-import type { Json } from "../system/program.ts";
-import { setShards, settledShards, shardsOf, votersOf } from "../system/sharded-cluster.ts";
+import { Cluster, shortLeases, steadyLeader, steadyVms } from "../system/support/cluster.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { newId } from "../system/support/every-call.ts";
+import { isFrozen } from "../system/support/freezer-here.ts";
+import { endProcessesIn } from "../system/support/own-processes.ts";
+import type { Json } from "../system/support/program.ts";
+import { setShards, settledShards, shardsOf, votersOf } from "../system/support/sharded-cluster.ts";
 
 interface Run {
   readonly about: string;

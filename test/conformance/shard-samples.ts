@@ -1,7 +1,7 @@
 /**
- * Makes test/samples/accepted/shards with three real daemons, and damaged versions of it. Run it when the format of trace
- * lines changes: `node bin/build.js && npx tsx test/conformance/shard-samples.ts`; with `damage` as argument, it keeps
- * the run. It prints all verdicts; check them before you commit.
+ * Makes test/samples/accepted/shards with three real daemons, and damaged versions of it. Run it when the format of
+ * trace lines changes: `node bin/build/build.js && npx tsx test/conformance/shard-samples.ts`; with `damage` as
+ * argument, it keeps the run. It prints all verdicts; check them before you commit.
  */
 
 import { damage } from "./make-samples.ts";

@@ -4,17 +4,17 @@
 set -eu -o pipefail
 tests=(
   test/unit/drivers/qemu/qemu-description.test.ts
-  test/unit/drivers/qemu/replicas/nbd-process.test.ts
+  test/unit/drivers/qemu/links/nbd-process.test.ts
   test/system/drivers/replica-link.test.ts
-  test/system/other-qemus.test.ts      # machine types, shared folders
-  test/system/pc.test.ts               # UEFI, TPM, a replica, live migrations with it, failover
-  test/system/migration.test.ts        # cold migrations, and live ones that send the disks
-  test/system/vm-backup.test.ts        # backups and snapshots of running VMs
-  test/system/rollbacks.test.ts        # snapshots
+  test/system/vms/other-qemus.test.ts      # machine types, shared folders
+  test/system/vms/pc.test.ts               # UEFI, TPM, a replica, live migrations with it, failover
+  test/system/failover/migration.test.ts        # cold migrations, and live ones that send the disks
+  test/system/backups/vm-backup.test.ts        # backups and snapshots of running VMs
+  test/system/disks/rollbacks.test.ts        # snapshots
   test/system/drivers/ceph-qemu.test.ts
-  test/system/ceph-guests.test.ts      # failover and migrations on Ceph
-  test/system/bridge.test.ts           # bridges and the user network
-  test/system/networks.test.ts         # private networks
+  test/system/ceph/ceph-guests.test.ts      # failover and migrations on Ceph
+  test/system/networks/bridge.test.ts           # bridges and the user network
+  test/system/networks/networks.test.ts         # private networks
 )
 [ $# -eq 0 ] || tests=("$@")
 

@@ -19,12 +19,12 @@ export const allowedSkips: readonly AllowedSkip[] = [
   },
   { file: "test/conformance/vm/program-user.test.ts", title: "only root can choose the user", reason: onlyWithoutRoot },
   {
-    file: "test/system/console-server.test.ts",
+    file: "test/system/web/console-server.test.ts",
     title: "without root, the process says that it has no user of its own",
     reason: "It needs a user other than root, and most other system tests need root.",
   },
   {
-    file: "test/system/workers.test.ts",
+    file: "test/system/failover/workers.test.ts",
     title: "a worker without KVM says why",
     reason: "It needs a machine without KVM.",
   },
@@ -38,5 +38,5 @@ export const allowedSkips: readonly AllowedSkip[] = [
     title: "a disk on software RAID gets the page cache",
     reason: directIo,
   },
-  { file: "test/system/direct-copy.test.ts", title: "a guest that writes all the time", reason: directIo },
+  { file: "test/system/replicas/direct-copy.test.ts", title: "a guest that writes all the time", reason: directIo },
 ];

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { blocksIn } from "../manual.ts";
 import { skipWithout } from "../optional-programs.ts";
-import { steadyVms } from "../system/cluster.ts";
-import { ImageServer } from "../system/image-server.ts";
-import { useRun } from "../system/run.ts";
-import { Shell } from "../system/typed-page.ts";
+import { steadyVms } from "../system/support/cluster.ts";
+import { ImageServer } from "../system/support/image-server.ts";
+import { useRun } from "../system/support/run.ts";
+import { Shell } from "../system/support/typed-page.ts";
 import { debianImage } from "./guest.ts";
 
 const run = useRun();

@@ -7,11 +7,11 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { steadyVms } from "../system/cluster.ts";
-import { missingRoot, otherQemu } from "../system/other-qemu.ts";
-import { blixard, succeeded } from "../system/program.ts";
-import { missingForQemu } from "../system/qemu-here.ts";
-import { useRun } from "../system/run.ts";
+import { steadyVms } from "../system/support/cluster.ts";
+import { missingRoot, otherQemu } from "../system/support/other-qemu.ts";
+import { blixard, succeeded } from "../system/support/program.ts";
+import { missingForQemu } from "../system/support/qemu-here.ts";
+import { useRun } from "../system/support/run.ts";
 
 const program = "qemu-system-x86_64";
 const run = useRun();

@@ -6,10 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { withOwnGroup } from "../chaos/loopback-cuts.ts";
-import { FailingOwners } from "../system/ceph-failover.ts";
-import { TestCeph } from "../system/ceph.ts";
-import { Cluster, shortLeases } from "../system/cluster.ts";
-import { guardProcessesIn, removeWithProcesses } from "../system/own-processes.ts";
+import { FailingOwners } from "../system/support/ceph-failover.ts";
+import { TestCeph } from "../system/support/ceph.ts";
+import { Cluster, shortLeases } from "../system/support/cluster.ts";
+import { guardProcessesIn, removeWithProcesses } from "../system/support/own-processes.ts";
 
 const faults = ["frozen", "unguarded", "cut off"] as const;
 const log = (line: string): void => void process.stdout.write(`${line}\n`);

@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
-import { missingForCeph } from "../system/ceph.ts";
-import { missingForQemu } from "../system/qemu-here.ts";
+import { missingForCeph } from "../system/support/ceph.ts";
+import { missingForQemu } from "../system/support/qemu-here.ts";
 
 const count = Number(process.env["BLIXARD_FAILOVERS"] ?? 50);
 const hasNamespaces = process.getuid?.() === 0 && spawnSync("unshare", ["--net", "ip", "link"]).status === 0;

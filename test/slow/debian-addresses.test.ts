@@ -1,18 +1,18 @@
 /**
- * The addresses that Debian guests get on a bridge with a real DHCP server: originals, clones and restored VMs (row D6).
- * The worker, its bridge and the server are in a network namespace of the test.
+ * The addresses that Debian guests get on a bridge with a real DHCP server: originals, clones and restored VMs (row
+ * D6). The worker, its bridge and the server are in a network namespace of the test.
  */
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
-import { type Cluster, patientLeases } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { makeNetwork } from "../system/machine-network.ts";
-import { succeeded } from "../system/program.ts";
-import { useRun } from "../system/run.ts";
-import { story } from "../system/story.ts";
+import { type Cluster, patientLeases } from "../system/support/cluster.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { makeNetwork } from "../system/support/machine-network.ts";
+import { succeeded } from "../system/support/program.ts";
+import { useRun } from "../system/support/run.ts";
+import { story } from "../system/support/story.ts";
 import { debianImage } from "./guest.ts";
 
 const run = useRun();

@@ -5,12 +5,12 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { processState, startedMs } from "../../src/drivers/vm-process.ts";
-import { type Cluster, patientLeases } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { freeAddress } from "../system/free-port.ts";
-import { succeeded } from "../system/program.ts";
-import { useRun } from "../system/run.ts";
-import type { TestNode } from "../system/test-node.ts";
+import { type Cluster, patientLeases } from "../system/support/cluster.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { freeAddress } from "../system/support/free-port.ts";
+import { succeeded } from "../system/support/program.ts";
+import { useRun } from "../system/support/run.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 import { debianImage, greetingAt, quick, saveMemory, ssh, underSavedMemory } from "./guest.ts";
 
 const run = useRun();

@@ -1,19 +1,27 @@
 /**
  * The permanent check on three machines, of which one loses its power or its cable (row X6).
- * `test/system/check-goes-on.test.ts` has more details, with three daemons on one machine.
+ * `test/system/traces/check-goes-on.test.ts` has more details, with three daemons on one machine.
  */
 
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect } from "vitest";
-import { said } from "../system/pinned-vms.ts";
-import { eventually } from "../system/eventually.ts";
-import { traceLines } from "../system/evidence.ts";
-import { boot, bootAll, changeTrace, checkMs, endAll, followers, formCluster } from "../system/machine-cluster.ts";
-import { json, machines, type Name, names, openTraceOf, reason, setCable } from "../system/machine-cluster.ts";
-import { vm, waitMs } from "../system/machine-cluster.ts";
-import type { Json, Outcome } from "../system/program.ts";
-import { story } from "../system/story.ts";
+import { said } from "../system/support/pinned-vms.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { traceLines } from "../system/support/evidence.ts";
+import {
+  boot,
+  bootAll,
+  changeTrace,
+  checkMs,
+  endAll,
+  followers,
+  formCluster,
+} from "../system/support/machine-cluster.ts";
+import { json, machines, type Name, names, openTraceOf, reason, setCable } from "../system/support/machine-cluster.ts";
+import { vm, waitMs } from "../system/support/machine-cluster.ts";
+import type { Json, Outcome } from "../system/support/program.ts";
+import { story } from "../system/support/story.ts";
 
 if (reason === null) beforeAll(bootAll);
 afterAll(endAll);

@@ -11,8 +11,8 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 import { QmpClient } from "../../src/drivers/qemu/qmp-client.ts";
-import { eventually } from "../system/eventually.ts";
-import { programDirectory } from "../system/program-directory.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { programDirectory } from "../system/support/program-directory.ts";
 
 /**
  * Returns the path of the Debian image. It is made once, and again if its script changes. BLIXARD_DEBIAN_IMAGE names

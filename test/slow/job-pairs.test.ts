@@ -10,14 +10,14 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { vmJson } from "../../src/cli/views/vms/vm-view.ts";
-import { continues, type Journal, journalDisk, journalOn } from "../system/boot-disk.ts";
-import { type Cluster, steadyVms } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { diskOf, mib } from "../system/marked-disk.ts";
-import { endProcessesIn } from "../system/own-processes.ts";
-import type { Json, Outcome } from "../system/program.ts";
-import { missingForQemu } from "../system/qemu-here.ts";
-import { useRun } from "../system/run.ts";
+import { continues, type Journal, journalDisk, journalOn } from "../system/support/boot-disk.ts";
+import { type Cluster, steadyVms } from "../system/support/cluster.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { diskOf, mib } from "../system/support/marked-disk.ts";
+import { endProcessesIn } from "../system/support/own-processes.ts";
+import type { Json, Outcome } from "../system/support/program.ts";
+import { missingForQemu } from "../system/support/qemu-here.ts";
+import { useRun } from "../system/support/run.ts";
 
 const run = useRun();
 const limitMs = 120_000;

@@ -3,10 +3,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bootDisk } from "../system/boot-disk.ts";
-import { KvmMachine, missingForKvmMachine } from "../system/kvm-machine.ts";
-import { succeeded } from "../system/program.ts";
-import { useRun } from "../system/run.ts";
+import { bootDisk } from "../system/support/boot-disk.ts";
+import { KvmMachine, missingForKvmMachine } from "../system/support/kvm-machine.ts";
+import { succeeded } from "../system/support/program.ts";
+import { useRun } from "../system/support/run.ts";
 
 const run = useRun();
 const patient = ["--timeout", "10m"];

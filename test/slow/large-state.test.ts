@@ -13,12 +13,12 @@ import { type Connection, connectClient } from "../../src/transport/client.ts";
 import * as generated from "../../src/transport/messages.generated.ts";
 import type { AnyMethod } from "../../src/transport/wire.ts";
 import { optionalPart } from "../skips/optional-part.ts";
-import { type Cluster, patientLeases } from "../system/cluster.ts";
-import { type Row, callEverything, newId, putEach, putMany, uploadImage } from "../system/every-call.ts";
-import { succeeded } from "../system/program.ts";
-import { missingForQemu } from "../system/qemu-here.ts";
-import { useRun } from "../system/run.ts";
-import type { TestNode } from "../system/test-node.ts";
+import { type Cluster, patientLeases } from "../system/support/cluster.ts";
+import { type Row, callEverything, newId, putEach, putMany, uploadImage } from "../system/support/every-call.ts";
+import { succeeded } from "../system/support/program.ts";
+import { missingForQemu } from "../system/support/qemu-here.ts";
+import { useRun } from "../system/support/run.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 
 const vms = 5_000;
 const keys = 200_000;
@@ -33,7 +33,7 @@ const run = useRun();
 run.isVerified = false;
 const launchOptions = {
   flags: [...(patientLeases.flags ?? []), "--heartbeat", "200ms", "--election-timeout", "5s"],
-  environment: { NODE_OPTIONS: `--import=${new URL("../system/turn-probe.mjs", import.meta.url).href}` },
+  environment: { NODE_OPTIONS: `--import=${new URL("../system/support/turn-probe.mjs", import.meta.url).href}` },
 };
 let cluster: Cluster;
 let node: TestNode;

@@ -3,12 +3,12 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
-import { bootDisk } from "../system/boot-disk.ts";
-import { newId } from "../system/every-call.ts";
-import { type Json, type Outcome, expectRefusal, succeeded } from "../system/program.ts";
-import { missingForQemu } from "../system/qemu-here.ts";
-import { useRun } from "../system/run.ts";
-import type { TestNode } from "../system/test-node.ts";
+import { bootDisk } from "../system/support/boot-disk.ts";
+import { newId } from "../system/support/every-call.ts";
+import { type Json, type Outcome, expectRefusal, succeeded } from "../system/support/program.ts";
+import { missingForQemu } from "../system/support/qemu-here.ts";
+import { useRun } from "../system/support/run.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 
 const count = 20_000;
 const nameOf = (at: number): string => `shop-frontend-${String(at).padStart(5, "0")}`;

@@ -3,11 +3,11 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { patientLeases } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { freeAddress } from "../system/free-port.ts";
-import { succeeded } from "../system/program.ts";
-import { useRun } from "../system/run.ts";
+import { patientLeases } from "../system/support/cluster.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { freeAddress } from "../system/support/free-port.ts";
+import { succeeded } from "../system/support/program.ts";
+import { useRun } from "../system/support/run.ts";
 import { debianImage, ssh } from "./guest.ts";
 
 const run = useRun();

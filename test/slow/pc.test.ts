@@ -6,12 +6,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect } from "vitest";
-import { type Cluster, steadyVms } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { endProcessesIn } from "../system/own-processes.ts";
-import { succeeded } from "../system/program.ts";
-import { useRun } from "../system/run.ts";
-import { story } from "../system/story.ts";
+import { type Cluster, steadyVms } from "../system/support/cluster.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { endProcessesIn } from "../system/support/own-processes.ts";
+import { succeeded } from "../system/support/program.ts";
+import { useRun } from "../system/support/run.ts";
+import { story } from "../system/support/story.ts";
 import { debianImage } from "./guest.ts";
 
 const run = useRun();

@@ -1,9 +1,9 @@
 /** The provider gives up a request after a minute, which is too long for the system tests (row O12). */
 
 import { expect, test } from "vitest";
-import { steadyVms } from "../system/cluster.ts";
-import { useRun } from "../system/run.ts";
-import { loseAnswer, missingForTofu, TofuUser } from "../system/tofu.ts";
+import { steadyVms } from "../system/support/cluster.ts";
+import { useRun } from "../system/support/run.ts";
+import { loseAnswer, missingForTofu, TofuUser } from "../system/support/tofu.ts";
 
 const run = useRun();
 

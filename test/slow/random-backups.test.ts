@@ -1,11 +1,11 @@
 /** Random runs of writes, stops, kills, moves, restores and repairs (row D10). `BLIXARD_SEED` repeats them. */
 
 import { beforeAll, describe, expect, test } from "vitest";
-import type { Cluster } from "../system/cluster.ts";
-import { missingForQemu } from "../system/qemu-here.ts";
-import { BackupRuns, diskMib } from "../system/random-backups.ts";
-import { useRun } from "../system/run.ts";
-import { importLoader, mib, waitMs, withTestMonitor } from "../system/written-vm.ts";
+import type { Cluster } from "../system/support/cluster.ts";
+import { missingForQemu } from "../system/support/qemu-here.ts";
+import { BackupRuns, diskMib } from "../system/support/random-backups.ts";
+import { useRun } from "../system/support/run.ts";
+import { importLoader, mib, waitMs, withTestMonitor } from "../system/support/written-vm.ts";
 import { seed } from "../seeds.ts";
 
 const run = useRun();

@@ -2,8 +2,8 @@
 
 import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
-import { story } from "../system/story.ts";
-import { expectFailures, reason, ValidatedMachines } from "../system/validated-machines.ts";
+import { story } from "../system/support/story.ts";
+import { expectFailures, reason, ValidatedMachines } from "../system/support/validated-machines.ts";
 
 const rounds = 5;
 const machines = new ValidatedMachines();

@@ -1,8 +1,8 @@
 /** A healthy cluster passes `cluster validate` ten times in a row (row O13). BLIXARD_ROUNDS sets another number. */
 
 import { expect } from "vitest";
-import { story } from "../system/story.ts";
-import { expectFailures, reason, subjectsWith, ValidatedMachines } from "../system/validated-machines.ts";
+import { story } from "../system/support/story.ts";
+import { expectFailures, reason, subjectsWith, ValidatedMachines } from "../system/support/validated-machines.ts";
 
 const rounds = Number(process.env["BLIXARD_ROUNDS"] ?? 10);
 const machines = new ValidatedMachines();

@@ -2,13 +2,13 @@
 
 import { beforeAll, expect } from "vitest";
 import type { Update } from "../../src/web/page-data.ts";
-import { pageWith, patienceMs, type Tab } from "../system/browser.ts";
-import { eventually } from "../system/eventually.ts";
-import { newId } from "../system/every-call.ts";
-import { useRun } from "../system/run.ts";
-import { story } from "../system/story.ts";
-import { hasBrowser, hasQemu, useWeb, type WebCluster } from "../system/web-cluster.ts";
-import { manageVm, seeProof, seeRoom, seeTrouble, useGuest } from "../system/web-tasks.ts";
+import { pageWith, patienceMs, type Tab } from "../system/support/browser.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { newId } from "../system/support/every-call.ts";
+import { useRun } from "../system/support/run.ts";
+import { story } from "../system/support/story.ts";
+import { hasBrowser, hasQemu, useWeb, type WebCluster } from "../system/support/web-cluster.ts";
+import { manageVm, seeProof, seeRoom, seeTrouble, useGuest } from "../system/support/web-tasks.ts";
 
 const run = useRun();
 // The check on n3 reads the lines while the test runs.

@@ -7,11 +7,11 @@
 import { afterAll, expect } from "vitest";
 import { registry } from "../../src/cli/program/registry.ts";
 import { missingProgram } from "../optional-programs.ts";
-import { missingForCeph } from "../system/ceph.ts";
-import { missingForQemu } from "../system/qemu-here.ts";
-import { useRun } from "../system/run.ts";
-import { missingForSmallMachines } from "../system/small-machine.ts";
-import { story } from "../system/story.ts";
+import { missingForCeph } from "../system/support/ceph.ts";
+import { missingForQemu } from "../system/support/qemu-here.ts";
+import { useRun } from "../system/support/run.ts";
+import { missingForSmallMachines } from "../system/support/small-machine.ts";
+import { story } from "../system/support/story.ts";
 import { cephWork } from "./week/ceph-work.ts";
 import { audit, deleteEverything } from "./week/closing.ts";
 import { clusterWork } from "./week/cluster-work.ts";

@@ -1,7 +1,7 @@
 /** Reads the effect of a change through the API of 0.6.0, without ids, times and whatever a worker does later. */
 
-import type { FormerClient } from "../system/former-client.ts";
-import type { Json } from "../system/program.ts";
+import type { FormerClient } from "../system/support/former-client.ts";
+import type { Json } from "../system/support/program.ts";
 
 type Ask = (method: string, request?: Json) => Promise<Json>;
 

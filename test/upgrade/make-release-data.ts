@@ -21,14 +21,14 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import * as level from "../../src/core/state-machine/model/level.ts";
-import { bootDisk } from "../system/boot-disk.ts";
-import type { Cluster } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { fixedAddresses, reserveFixedAddresses } from "../system/free-port.ts";
-import { endProcessesIn } from "../system/own-processes.ts";
-import { type Json, blixard, succeeded } from "../system/program.ts";
-import type { TestNode } from "../system/test-node.ts";
-import { TofuUser } from "../system/tofu.ts";
+import { bootDisk } from "../system/support/boot-disk.ts";
+import type { Cluster } from "../system/support/cluster.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { fixedAddresses, reserveFixedAddresses } from "../system/support/free-port.ts";
+import { endProcessesIn } from "../system/support/own-processes.ts";
+import { type Json, blixard, succeeded } from "../system/support/program.ts";
+import type { TestNode } from "../system/support/test-node.ts";
+import { TofuUser } from "../system/support/tofu.ts";
 import { formerBuild } from "./former-build.ts";
 import {
   type Answers,

@@ -3,7 +3,7 @@
  * missing fields. Never adapt one to a later release: it stands for programs that nobody changes.
  */
 
-import type { Json } from "../system/program.ts";
+import type { Json } from "../system/support/program.ts";
 import type { Topic } from "./cluster-effects.ts";
 
 export type Call = readonly [method: string, request: Json];

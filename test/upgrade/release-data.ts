@@ -2,8 +2,8 @@
  * The data that a release has written, as an archive in `test/samples/releases`, and how a program reads it.
  *
  * `make-release-data.ts` lets the release write the files. Then the release reads a copy of them with `DataReader`, and
- * its answers go into the archive as `contents.json`. `test/system/release-data.test.ts` reads the same files with the
- * present program, which must give these answers. So the test needs no build of the release.
+ * its answers go into the archive as `contents.json`. `test/system/upgrades/release-data.test.ts` reads the same files
+ * with the present program, which must give these answers. So the test needs no build of the release.
  *
  * | path in the archive | content |
  * |---|---|
@@ -18,11 +18,11 @@ import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import { Cluster, steadyVms } from "../system/cluster.ts";
-import { eventually } from "../system/eventually.ts";
-import { fixedAddresses } from "../system/free-port.ts";
-import { type Json, blixard, succeeded } from "../system/program.ts";
-import type { TestNode } from "../system/test-node.ts";
+import { Cluster, steadyVms } from "../system/support/cluster.ts";
+import { eventually } from "../system/support/eventually.ts";
+import { fixedAddresses } from "../system/support/free-port.ts";
+import { type Json, blixard, succeeded } from "../system/support/program.ts";
+import type { TestNode } from "../system/support/test-node.ts";
 
 const archives = join(import.meta.dirname, "../samples/releases");
 const suffix = ".tar.br";

@@ -1,6 +1,6 @@
 /** Derives from a request those with zeros and missing fields. The wire tells a zero from an absent field. */
 
-import type { Json } from "../system/program.ts";
+import type { Json } from "../system/support/program.ts";
 
 export interface Variant {
   readonly title: string;

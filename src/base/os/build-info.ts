@@ -13,8 +13,8 @@ export interface BuildInfo {
 }
 
 /**
- * Reads the version from package.json, and the commit from the file that `bin/build.js` writes beside the compiled
- * modules.
+ * Reads the version from package.json, and the commit from the file that `bin/build/build.js` writes beside the
+ * compiled modules.
  */
 export function readBuildInfo(): BuildInfo {
   const { version } = JSON.parse(readFileSync(new URL("../../../package.json", import.meta.url), "utf8")) as {

@@ -6,7 +6,7 @@ import { UserError } from "../../base/errors.ts";
 import type { VmExit } from "../../core/state-machine/model/records.ts";
 import { lockDirectory } from "../../log-store/disk/directory.ts";
 import type { RunDir, StopOptions, VmHandle } from "../../drivers/driver.ts";
-import { hasFreezer } from "../../drivers/freezer.ts";
+import { hasFreezer } from "../../drivers/supervision/freezer.ts";
 import { endNetworks } from "../../drivers/network/machine-networks.ts";
 import { notedStopTimeout } from "../../drivers/run-directory.ts";
 import { runsInOriginalOf } from "../../drivers/vm-process.ts";

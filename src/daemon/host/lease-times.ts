@@ -7,7 +7,7 @@ import type { DaemonOptions } from "./config.ts";
 
 /** Clock drift that is assumed if no limit is configured. Real clocks drift far less. */
 const unknownDriftPpm = 50_000;
-/** Longest time that a watchdog needs on an idle machine (`fenceMs` in `drivers/watchdog.ts`). */
+/** Longest time that a watchdog needs on an idle machine (`fenceMs` in `drivers/supervision/watchdog.ts`). */
 const leastKillBudgetMs = 400;
 const leastLeaseMs = 400;
 const mostMs = 86_400_000;

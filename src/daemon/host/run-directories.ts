@@ -7,10 +7,10 @@ import { defaultPool } from "../../core/state-machine/model/disks/pool-record.ts
 import type { Name } from "../../core/state-machine/model/records.ts";
 import { fallBack } from "../../base/os/expected-errors.ts";
 import type { DiskRecords, RunDir } from "../../drivers/driver.ts";
-import { removeIncomingVolumes } from "../../drivers/volumes/incoming-volume.ts";
+import { removeIncomingVolumes } from "../../drivers/disks/volumes/incoming-volume.ts";
 import { MountOrder } from "../../drivers/mount-order.ts";
-import { MachinePools } from "../../drivers/pools/machine-pools.ts";
-import { CopyServer } from "../../drivers/qemu/replicas/copy-server.ts";
+import { MachinePools } from "../../drivers/disks/pools/machine-pools.ts";
+import { CopyServer } from "../../drivers/qemu/links/copy-server.ts";
 import {
   clearRunDirectory,
   listRunDirectories,
@@ -19,11 +19,11 @@ import {
   uuidOf,
   volumePath,
 } from "../../drivers/run-directory.ts";
-import type { VolumeHome } from "../../drivers/volumes/volume-choice.ts";
-import { linkedPools, poolOf } from "../../drivers/volumes/volume-directory.ts";
-import { undoReplacement } from "../../drivers/snapshots/volume-snapshots.ts";
-import type { VolumeStore } from "../../drivers/volumes/volume-store.ts";
-import { hasNoDeadline } from "../../drivers/lease-file.ts";
+import type { VolumeHome } from "../../drivers/disks/volumes/volume-choice.ts";
+import { linkedPools, poolOf } from "../../drivers/disks/volumes/volume-directory.ts";
+import { undoReplacement } from "../../drivers/disks/snapshots/volume-snapshots.ts";
+import type { VolumeStore } from "../../drivers/disks/volumes/volume-store.ts";
+import { hasNoDeadline } from "../../drivers/supervision/lease-file.ts";
 import type { DaemonConfig } from "./config.ts";
 import type { Log } from "./log.ts";
 

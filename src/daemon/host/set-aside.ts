@@ -14,7 +14,7 @@ import { lockDirectory } from "../../log-store/disk/directory.ts";
 import { makeOwnDirectory, syncDirectory } from "../../base/os/own-directory.ts";
 import { writeWhole } from "../../base/os/whole-file.ts";
 import { uuidOf, volumePath } from "../../drivers/run-directory.ts";
-import { poolOf } from "../../drivers/volumes/volume-directory.ts";
+import { poolOf } from "../../drivers/disks/volumes/volume-directory.ts";
 import { type Brought, broughtName, readBrought, writeBrought } from "./brought-file.ts";
 import { type EndedVm, endLocalVms } from "./end-vms.ts";
 import { type OwnDirectory, readRecoveryState, withStorage } from "./offline.ts";

@@ -23,7 +23,7 @@ import { leaveShards } from "./shard-leaving.ts";
 import { silentVoters } from "../../core/raft/change-guard.ts";
 import { guardCopies } from "./guarded-copies.ts";
 import { callRoll } from "./roll-call.ts";
-import type { TraceArchive } from "./trace-archive.ts";
+import type { TraceArchive } from "../traces/trace-archive.ts";
 
 export interface MemberChangesOptions {
   readonly self: NodeId;

@@ -25,7 +25,7 @@ import { failoverHandlers } from "./workers/failover-service.ts";
 import { maintenanceHandlers } from "./workers/maintenance-service.ts";
 import { imageService } from "./disks/image-service.ts";
 import type { Reload } from "../host/reload.ts";
-import type { CheckDuty } from "../membership/check-duty.ts";
+import type { CheckDuty } from "../traces/check-duty.ts";
 import type { Certificates } from "../membership/certificates.ts";
 import type { DuplicateCheck } from "../membership/duplicate-check.ts";
 import type { BroughtDisks } from "../worker/disks/brought-disks.ts";

@@ -4,7 +4,7 @@ import type { PortRange } from "../../core/state-machine/model/networks/port-ran
 import type { DriverName, VmRecord } from "../../core/state-machine/model/records.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
 import type { VmDriver } from "../../drivers/driver.ts";
-import type { MachinePools } from "../../drivers/pools/machine-pools.ts";
+import type { MachinePools } from "../../drivers/disks/pools/machine-pools.ts";
 import type { Ports } from "../host/daemon-ports.ts";
 import type { RunDirectories } from "../host/run-directories.ts";
 import type { CephPools } from "./ceph/ceph-pools.ts";

@@ -9,7 +9,7 @@ import { hangMs, within } from "../../base/time-limits.ts";
 import { Executor, type MachineRequest } from "../../core/loops/executor.ts";
 import type { LeasedVms } from "../../core/loops/lease-loop.ts";
 import { isUuid } from "../../drivers/vm-name.ts";
-import { unlessStalled } from "../../drivers/volumes/volume-directory.ts";
+import { unlessStalled } from "../../drivers/disks/volumes/volume-directory.ts";
 import type { MemoryQuestion, Request, Result } from "../../core/worker/vms/event.ts";
 import type { DiskRecords, WaitingDisks } from "../../drivers/driver.ts";
 import type { LiveMigrationLimits } from "../../core/worker/vms/worker.ts";

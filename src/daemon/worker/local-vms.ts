@@ -17,19 +17,19 @@ import { fallBack, ignore } from "../../base/os/expected-errors.ts";
 import type { TracedJobRequest } from "../../trace/lines/traced-request.ts";
 import { endOfConsole } from "../../drivers/guests/console-log.ts";
 import { endReason } from "../../drivers/end-reason.ts";
-import { markReported, readUnreported } from "../../drivers/last-sighting.ts";
-import { CopyServer } from "../../drivers/qemu/replicas/copy-server.ts";
-import { takeEqualMarker } from "../../drivers/replicas/equal-marker.ts";
-import { readScrubProgress } from "../../drivers/replicas/scrub-progress.ts";
+import { markReported, readUnreported } from "../../drivers/supervision/last-sighting.ts";
+import { CopyServer } from "../../drivers/qemu/links/copy-server.ts";
+import { takeEqualMarker } from "../../drivers/disks/copies/equal-marker.ts";
+import { readScrubProgress } from "../../drivers/disks/copies/scrub-progress.ts";
 import { isUp, readIsolation, readUnconfined, uuidOf, wantedIsolation } from "../../drivers/run-directory.ts";
 import { startedMs } from "../../drivers/vm-process.ts";
-import { confirmHome, poolOf, unlessStalled } from "../../drivers/volumes/volume-directory.ts";
-import { listSnapshots } from "../../drivers/snapshots/volume-snapshots.ts";
-import { findData, hadVolume } from "../../drivers/volumes/volume-file.ts";
+import { confirmHome, poolOf, unlessStalled } from "../../drivers/disks/volumes/volume-directory.ts";
+import { listSnapshots } from "../../drivers/disks/snapshots/volume-snapshots.ts";
+import { findData, hadVolume } from "../../drivers/disks/volumes/volume-file.ts";
 import type { JobKind } from "../../core/worker/vms/job-table.ts";
 import type { VmDriver, VmFreezer, VmHandle } from "../../drivers/driver.ts";
 import { probeOf, type ProbeOnce, publishedReach, type Reach } from "../../drivers/guests/health-probe.ts";
-import { type VolumeHome, volumeOf } from "../../drivers/volumes/volume-choice.ts";
+import { type VolumeHome, volumeOf } from "../../drivers/disks/volumes/volume-choice.ts";
 import type {
   FoundVm,
   FreezerRequest,
@@ -49,7 +49,7 @@ import { TapWatch } from "./networks/tap-watch.ts";
 import { type DiskCheckOptions, DiskChecks } from "./disks/disk-checks.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import { usesVolume } from "../../core/worker/vms/replica.ts";
-import { foreignStampOf, hasAnyData } from "../../drivers/volumes/disk-gate.ts";
+import { foreignStampOf, hasAnyData } from "../../drivers/disks/volumes/disk-gate.ts";
 
 /** Maximum number of characters of a task's output in its result. */
 const outputLimit = 4_000;

@@ -5,7 +5,7 @@ import { briefMs, within } from "../../base/time-limits.ts";
 import { isMigratingLive } from "../../core/state-machine/decisions/migrations/live-migration.ts";
 import { getVmByUuid } from "../../core/state-machine/state/query.ts";
 import type { Executor } from "../../core/loops/executor.ts";
-import { CopyServer } from "../../drivers/qemu/replicas/copy-server.ts";
+import { CopyServer } from "../../drivers/qemu/links/copy-server.ts";
 import { noteStopTimeout } from "../../drivers/run-directory.ts";
 import type { ExecutorOptions } from "./executor-options.ts";
 import type { LocalVms, VmGrant, WatchedVm } from "./local-vms.ts";

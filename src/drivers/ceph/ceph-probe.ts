@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 
 import { toolPath } from "../network/tools.ts";
-import type { PoolSpace } from "../pools/pool-directory.ts";
+import type { PoolSpace } from "../disks/pools/pool-directory.ts";
 import { CephError } from "./ceph-error.ts";
 import { rightsAdvice } from "./ceph-rights.ts";
 import type { CephRunner, RunOptions } from "./ceph-runner.ts";

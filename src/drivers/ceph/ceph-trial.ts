@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 
 import { ignore } from "../../base/os/expected-errors.ts";
-import type { PoolSpace } from "../pools/pool-directory.ts";
+import type { PoolSpace } from "../disks/pools/pool-directory.ts";
 import { CephError, ifAbsent } from "./ceph-error.ts";
 import { blocklist, locksOf } from "./ceph-operations.ts";
 import { diagnose, fsidOf, fsidProblem, missingPackage, problemOf } from "./ceph-probe.ts";

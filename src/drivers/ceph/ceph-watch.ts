@@ -1,7 +1,7 @@
 /** Knows whether this machine can use one Ceph pool. Nobody waits for a check, and there is one at a time. */
 
 import { omitted } from "../../core/state-machine/model/access/outside-credential.ts";
-import type { PoolSpace } from "../pools/pool-directory.ts";
+import type { PoolSpace } from "../disks/pools/pool-directory.ts";
 import type { CephAccess } from "./ceph-files.ts";
 import { diagnose, fsidOf, fsidProblem, hasInactiveGroups, missingPackage, problemOf } from "./ceph-probe.ts";
 import { type CephHealth, probeTimeoutMs, spaceIn, tryWrite, usageOf } from "./ceph-probe.ts";

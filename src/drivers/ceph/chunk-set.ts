@@ -3,7 +3,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { Holes } from "../../base/os/holes.ts";
-import { chunkBytes } from "../volumes/chunk-reader.ts";
+import { chunkBytes } from "../disks/volumes/chunk-reader.ts";
 
 /** The list of a full disk is long, so yield to the event loop after this many extents. */
 const extentsPerTurn = 4_096;

@@ -2,7 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { reportedElsewhere } from "../../base/os/expected-errors.ts";
-import { chunkBytes } from "../volumes/chunk-reader.ts";
+import { chunkBytes } from "../disks/volumes/chunk-reader.ts";
 import { ImageServer, type ServerMode, type ImageServerOptions } from "./image-server.ts";
 import type { RbdImage } from "./rbd-image.ts";
 

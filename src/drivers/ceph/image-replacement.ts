@@ -10,10 +10,10 @@
 import { layoutOf } from "../../core/state-machine/model/disks/snapshot-layout.ts";
 import { ignore } from "../../base/os/expected-errors.ts";
 import type { Volume } from "../../core/state-machine/model/disks/volume-layout.ts";
-import { chunkBytes } from "../volumes/chunk-reader.ts";
-import { fitVolume } from "../volumes/volume-fitting.ts";
-import { type CopyOptions, existingSnapshot } from "../snapshots/volume-snapshots.ts";
-import type { Replacement } from "../volumes/volume-store.ts";
+import { chunkBytes } from "../disks/volumes/chunk-reader.ts";
+import { fitVolume } from "../disks/volumes/volume-fitting.ts";
+import { type CopyOptions, existingSnapshot } from "../disks/snapshots/volume-snapshots.ts";
+import type { Replacement } from "../disks/volumes/volume-store.ts";
 import { type ContentSource, copySegments } from "./content-copy.ts";
 import { plainSegments, type Segment } from "./content-plan.ts";
 import { requireRelocated } from "./image-fitting.ts";

@@ -21,8 +21,8 @@ import { confineDirectory, ownPath, releaseDirectory } from "../confinement/conf
 import { newUser } from "../confinement/confined-user.ts";
 import { machineObstacle } from "../confinement/confinement-support.ts";
 import type { RunDir } from "../driver.ts";
-import { parentLink, vmEnvironment } from "../guard.ts";
-import { NbdClient } from "../volumes/nbd-client.ts";
+import { parentLink, vmEnvironment } from "../supervision/guard.ts";
+import { NbdClient } from "../disks/volumes/nbd-client.ts";
 import { connectIn } from "../run-directory.ts";
 import { CephError } from "./ceph-error.ts";
 import { rbdNode, writeClientFiles } from "./image-client.ts";

@@ -2,10 +2,15 @@
 
 import { UserError } from "../../base/errors.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
-import { chunkBytes } from "../volumes/chunk-reader.ts";
-import { type DiskChunk, type NewVolume, requireAllChunks, requireIntactChunk } from "../volumes/incoming-volume.ts";
-import type { ArrivedVolume, VolumeDraft } from "../volumes/volume-store.ts";
-import { askSize, confirmSize, isZero, SectionFetcher } from "../volumes/volume-transfer.ts";
+import { chunkBytes } from "../disks/volumes/chunk-reader.ts";
+import {
+  type DiskChunk,
+  type NewVolume,
+  requireAllChunks,
+  requireIntactChunk,
+} from "../disks/volumes/incoming-volume.ts";
+import type { ArrivedVolume, VolumeDraft } from "../disks/volumes/volume-store.ts";
+import { askSize, confirmSize, isZero, SectionFetcher } from "../disks/volumes/volume-transfer.ts";
 import { copySegments } from "./content-copy.ts";
 import { plainSegments } from "./content-plan.ts";
 import type { ImageWork } from "./image-replacement.ts";

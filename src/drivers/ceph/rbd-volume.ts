@@ -8,18 +8,18 @@ import { SerialQueues } from "../../base/serial-queue.ts";
 import type { Damage } from "../../core/state-machine/model/disks/damage-record.ts";
 import type { PcSettings } from "../../core/state-machine/model/vms/pc-settings.ts";
 import { imageOffsetMib, type Volume } from "../../core/state-machine/model/disks/volume-layout.ts";
-import { trackRestingVolume } from "../snapshots/dirty-bitmaps.ts";
-import { chunkBytes } from "../volumes/chunk-reader.ts";
+import { trackRestingVolume } from "../disks/snapshots/dirty-bitmaps.ts";
+import { chunkBytes } from "../disks/volumes/chunk-reader.ts";
 import type { RunDir } from "../driver.ts";
 import {
   type AtPoint,
   type PointInTimeView,
   startedMeanwhile,
   type WriteTracking,
-} from "../snapshots/point-in-time-view.ts";
-import type { NewVolume } from "../volumes/incoming-volume.ts";
+} from "../disks/snapshots/point-in-time-view.ts";
+import type { NewVolume } from "../disks/volumes/incoming-volume.ts";
 import { makeRunDirectory } from "../run-directory.ts";
-import { type CopyOptions, formerPrefix, type VolumeSnapshot } from "../snapshots/volume-snapshots.ts";
+import { type CopyOptions, formerPrefix, type VolumeSnapshot } from "../disks/snapshots/volume-snapshots.ts";
 import type {
   ArrivedVolume,
   ImageDisk,
@@ -28,8 +28,8 @@ import type {
   Rollback,
   VolumeDraft,
   VolumeStore,
-} from "../volumes/volume-store.ts";
-import { forEachVersion } from "../snapshots/volume-versions.ts";
+} from "../disks/volumes/volume-store.ts";
+import { forEachVersion } from "../disks/snapshots/volume-versions.ts";
 import { copyImageDisk, copySegments } from "./content-copy.ts";
 import { plainSegments, segmentsOf } from "./content-plan.ts";
 import { rbdNode, writeClientFiles } from "./image-client.ts";

@@ -11,7 +11,7 @@ import { hangMs } from "../../base/time-limits.ts";
 import { recover } from "../../base/os/expected-errors.ts";
 import { type Rights, withRights } from "./confined-command.ts";
 import { confinedIds, fileGroup, newUser } from "./confined-user.ts";
-import { vmEnvironment } from "../guard.ts";
+import { vmEnvironment } from "../supervision/guard.ts";
 
 /** Bits of `CapEff`. The daemon gives files away, changes the user, and examines and ends its processes. */
 const capabilities = {

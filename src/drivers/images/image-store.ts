@@ -18,7 +18,7 @@ import type { ImageBlob } from "../../core/state-machine/model/vms/image-record.
 import { withFile } from "../../base/os/open-file.ts";
 import { syncDirectory } from "../../base/os/own-directory.ts";
 import { writeAll } from "../../base/os/write-all.ts";
-import { renameToFreeName } from "../permits/destructive-calls.ts";
+import { renameToFreeName } from "../disks/permits/destructive-calls.ts";
 
 /** Size of the pieces in which files are read and sent. It limits the memory that a transfer needs. */
 export const pieceBytes = 256 * 1024;

@@ -8,7 +8,7 @@ import { basename, dirname, join } from "node:path";
 
 import { fallBack, ignore } from "../../base/os/expected-errors.ts";
 import { copyDisk } from "./image-store.ts";
-import { removeTemporary, renameToFreeName } from "../permits/destructive-calls.ts";
+import { removeTemporary, renameToFreeName } from "../disks/permits/destructive-calls.ts";
 
 /** The copies that are being made, by the paths of their images. */
 const making = new Map<string, Promise<void>>();

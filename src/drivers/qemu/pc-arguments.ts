@@ -6,7 +6,7 @@
 import type { PcSettings } from "../../core/state-machine/model/vms/pc-settings.ts";
 import type { MachineExtra } from "../../core/state-machine/model/vms/qemu-record.ts";
 import type { VmSpec } from "../../core/state-machine/model/records.ts";
-import { firmwareFiles } from "../volumes/uefi-variables.ts";
+import { firmwareFiles } from "../disks/volumes/uefi-variables.ts";
 import { nvramRanges, option, rangeNode } from "./qemu-arguments.ts";
 import { tpmSocket } from "./tpm.ts";
 

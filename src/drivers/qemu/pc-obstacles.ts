@@ -8,8 +8,8 @@ import { join } from "node:path";
 
 import { hangMs, within } from "../../base/time-limits.ts";
 import { fallBack } from "../../base/os/expected-errors.ts";
-import { vmEnvironment } from "../guard.ts";
-import { firmwareFiles } from "../volumes/uefi-variables.ts";
+import { vmEnvironment } from "../supervision/guard.ts";
+import { firmwareFiles } from "../disks/volumes/uefi-variables.ts";
 
 export interface PcObstacle {
   readonly reason: string;

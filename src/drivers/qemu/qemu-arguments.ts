@@ -21,7 +21,7 @@ import {
 } from "../../core/state-machine/model/disks/volume-layout.ts";
 import { firstDescriptor } from "../confinement/confined-command.ts";
 import { ownName } from "../confinement/confined-directory.ts";
-import { arrivingVolume } from "../volumes/volume-file.ts";
+import { arrivingVolume } from "../disks/volumes/volume-file.ts";
 import { volumeFile } from "../run-directory.ts";
 import { hostModel, hypervOptions, processorOption } from "./processor-model.ts";
 import { guestAgentSocket } from "./guests/qemu-guest-agent.ts";

@@ -17,14 +17,14 @@ import type {
 } from "../../core/state-machine/model/vms/qemu-record.ts";
 import { suitsProcessor } from "../../core/state-machine/model/vms/processor-maker.ts";
 import type { RunDir } from "../driver.ts";
-import { firmwareFiles } from "../volumes/uefi-variables.ts";
+import { firmwareFiles } from "../disks/volumes/uefi-variables.ts";
 import { acceleratorOf } from "./accelerator.ts";
 import { rankModels } from "./model-rank.ts";
 import { extrasIn } from "./pc-arguments.ts";
 import { genericModel, modelOf } from "./processor-model.ts";
 import { uefiFirmware } from "./qemu-arguments.ts";
 import { offersOutOfBand } from "./qmp-client.ts";
-import { quorumTrial } from "./replicas/link-nodes.ts";
+import { quorumTrial } from "./links/link-nodes.ts";
 import type { Qmp } from "./qmp-commands.ts";
 import { findSwtpm } from "./tpm.ts";
 

@@ -27,7 +27,7 @@ import {
   userNetworkPorts,
 } from "../../core/state-machine/model/networks/nic.ts";
 import { detectAccelerator, emulationArguments, findKvmObstacle } from "./accelerator.ts";
-import { type AnchoredBitmaps, takeRestingBitmaps } from "../snapshots/dirty-bitmaps.ts";
+import { type AnchoredBitmaps, takeRestingBitmaps } from "../disks/snapshots/dirty-bitmaps.ts";
 import { panicLine, readyLine } from "../guests/console-log.ts";
 import type { Probe, RunDir, VmDriver } from "../driver.ts";
 import { GuestAgent } from "../guests/guest-agent.ts";
@@ -40,8 +40,8 @@ import { mirrorSocket } from "./disks/disk-mirror.ts";
 import { awaitAdmission } from "./disks/qemu-admission.ts";
 import { connectionsIn, memorySocket, type QemuNic, qemuArguments, uefiFirmware } from "./qemu-arguments.ts";
 import { prepareDirectIo } from "./disks/direct-io.ts";
-import { endLink } from "./replicas/link-end.ts";
-import { awaitingLink } from "./replicas/qemu-link.ts";
+import { endLink } from "./links/link-end.ts";
+import { awaitingLink } from "./links/qemu-link.ts";
 import { type CdPaths, QemuControl } from "./qemu-control.ts";
 import { describeQemu, lackingPackages } from "./qemu-description.ts";
 import { QemuGuestAgent } from "./guests/qemu-guest-agent.ts";
@@ -56,19 +56,19 @@ import { setMarksCeph } from "./network/ceph-connections.ts";
 import { requireResources, resourceArguments, sharingFolders } from "./worker-resources.ts";
 import { titleOf } from "../../base/workload-name.ts";
 import type { ExitRecord } from "../vm-exit.ts";
-import { firmwareFiles } from "../volumes/uefi-variables.ts";
+import { firmwareFiles } from "../disks/volumes/uefi-variables.ts";
 import { pcArguments } from "./pc-arguments.ts";
 import { certificateObstacle } from "./pc-obstacles.ts";
 import { withTpm } from "./tpm.ts";
 import { type Access, endConfined, grant, releaseDirectory } from "../confinement/confined-directory.ts";
-import { noteGuest } from "../replicas/file-users.ts";
+import { noteGuest } from "../disks/copies/file-users.ts";
 import { readTail } from "../log-tail.ts";
 import { inScope } from "../vm-scope.ts";
 import { confinedQemu, confineRun, imagePath, vhostDevice } from "./qemu-confinement.ts";
-import { volumeOf } from "../volumes/volume-choice.ts";
-import type { ImageDisk } from "../volumes/volume-store.ts";
-import { inheritedVolume } from "../volumes/volume-directory.ts";
-import { removeTemporary } from "../permits/destructive-calls.ts";
+import { volumeOf } from "../disks/volumes/volume-choice.ts";
+import type { ImageDisk } from "../disks/volumes/volume-store.ts";
+import { inheritedVolume } from "../disks/volumes/volume-directory.ts";
+import { removeTemporary } from "../disks/permits/destructive-calls.ts";
 
 export interface QemuDriverOptions {
   /** Directory for the built-in guest image. */

@@ -18,13 +18,13 @@ import { UserError } from "../../base/errors.ts";
 import { briefMs, hangMs, within } from "../../base/time-limits.ts";
 import type { PauseReasons } from "../../core/state-machine/model/vms/pause-reasons.ts";
 import type { MemoryProgress, OnProgress, RunDir, SendOptions, VmMemory } from "../driver.ts";
-import type { PointInTimeView } from "../snapshots/point-in-time-view.ts";
+import type { PointInTimeView } from "../disks/snapshots/point-in-time-view.ts";
 import { closeIn, connectIn, listenIn } from "../run-directory.ts";
 import { DiskMirror } from "./disks/disk-mirror.ts";
 import { usesCephVolume } from "./disks/qemu-admission.ts";
 import { acceleratorOf } from "./accelerator.ts";
 import { memorySocket } from "./qemu-arguments.ts";
-import type { QemuLink } from "./replicas/qemu-link.ts";
+import type { QemuLink } from "./links/qemu-link.ts";
 import { isQmpError, type Qmp, QmpError } from "./qmp-commands.ts";
 import { recordedState } from "./recorded-state.ts";
 

@@ -13,7 +13,7 @@ import { isDriverPause, ShownPauses } from "../../core/state-machine/model/vms/s
 import { ignore } from "../../base/os/expected-errors.ts";
 import type { RunDir } from "../driver.ts";
 import { type Qmp, QmpError } from "./qmp-commands.ts";
-import { readLinkGraph } from "./replicas/link-graph.ts";
+import { readLinkGraph } from "./links/link-graph.ts";
 
 const unknown = "unknown";
 /** What a trace accepts as a run state. */

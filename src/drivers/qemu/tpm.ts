@@ -22,19 +22,19 @@ import {
   releaseDirectory,
 } from "../confinement/confined-directory.ts";
 import type { RunDir } from "../driver.ts";
-import { FileVolume } from "../volumes/file-volume.ts";
-import { parentLink, vmEnvironment } from "../guard.ts";
+import { FileVolume } from "../disks/volumes/file-volume.ts";
+import { parentLink, vmEnvironment } from "../supervision/guard.ts";
 import type { VmCommand } from "../mechanism.ts";
 import { encodeTpmRecord, latestTpmRecord, nvramOffsets, tpmBytes } from "../../base/nvram-format.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
-import { noteOwnWrite } from "../replicas/stamp-file.ts";
+import { noteOwnWrite } from "../disks/copies/stamp-file.ts";
 import { readJson, writeJson } from "../run-directory.ts";
-import { volumeOf } from "../volumes/volume-choice.ts";
+import { volumeOf } from "../disks/volumes/volume-choice.ts";
 import { blockNodes } from "./disks/block-nodes.ts";
 import { appArmorObstacle } from "./pc-obstacles.ts";
 import { mirroredPrefix, rangeNode } from "./qemu-arguments.ts";
 import { type Qmp, QmpError } from "./qmp-commands.ts";
-import { forTemporary, removeTemporary, removeTree } from "../permits/destructive-calls.ts";
+import { forTemporary, removeTemporary, removeTree } from "../disks/permits/destructive-calls.ts";
 
 /** Name of its directory in the run directory. */
 const tpmName = "tpm";

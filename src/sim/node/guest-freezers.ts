@@ -1,4 +1,7 @@
-/** The freezers of simulated guests, with the steps of `drivers/freezer.ts`. Their state outlives the daemon. */
+/**
+ * The freezers of simulated guests, with the steps of `drivers/supervision/freezer.ts`. Their state outlives the
+ * daemon.
+ */
 
 import { longestFreezeMs } from "../../base/time-limits.ts";
 import type { FreezePermit } from "../../core/state-machine/model/records.ts";

@@ -1,5 +1,6 @@
 /**
- * The gate for disks (`drivers/volumes/disk-gate.ts`) on a simulated host: the same decision, and the same trace line.
+ * The gate for disks (`drivers/disks/volumes/disk-gate.ts`) on a simulated host: the same decision, and the same trace
+ * line.
  */
 
 import { UserError } from "../../base/errors.ts";

@@ -10,7 +10,7 @@ import { plantedElections } from "./elections.ts";
 import { plantedExecutors } from "./executors.ts";
 import { plantedLate } from "./late.ts";
 import { plantedLeases } from "./leases.ts";
-import { plantedStateMachine } from "./machine.ts";
+import { plantedStateMachine } from "./state-machine.ts";
 import { plantedIds, plantedJoint, plantedMembership } from "./membership.ts";
 import { plantedMigrations } from "./migrations.ts";
 import { plantedNetwork } from "./network.ts";

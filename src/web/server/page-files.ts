@@ -1,4 +1,4 @@
-/** The files of the page, as `bin/bundle-page.js` has made them. */
+/** The files of the page, as `bin/build/bundle-page.js` has made them. */
 
 import { readdirSync, readFileSync } from "node:fs";
 import type { IncomingMessage, ServerResponse } from "node:http";

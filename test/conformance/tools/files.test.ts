@@ -14,7 +14,7 @@ import { withRawData } from "../../../src/client/importers/disk-image.ts";
 import { isWholeSshKey } from "../../../src/daemon/services/vms/ssh-key.ts";
 import { resolversIn } from "../../../src/base/os/resolv-conf.ts";
 import { skipWithout } from "../../optional-programs.ts";
-import { bootDisk } from "../../system/boot-disk.ts";
+import { bootDisk } from "../../system/support/boot-disk.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-tools-"));
 const at = (name: string): string => join(scratch, name);

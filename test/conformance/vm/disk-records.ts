@@ -3,7 +3,7 @@
 import type { RunDirectories } from "../../../src/daemon/host/run-directories.ts";
 import { permitFill } from "../../../src/daemon/worker/disks/fill-permit.ts";
 import type { DiskRecords, RunDir } from "../../../src/drivers/driver.ts";
-import { permitDestruction } from "../../../src/drivers/volumes/disk-gate.ts";
+import { permitDestruction } from "../../../src/drivers/disks/volumes/disk-gate.ts";
 
 /** By default the VM is deleted, so the gate lets its files go. */
 export function withRecords(dir: RunDir, given: Partial<DiskRecords> = {}): RunDir {

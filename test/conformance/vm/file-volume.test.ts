@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe } from "vitest";
-import { FileVolume } from "../../../src/drivers/volumes/file-volume.ts";
+import { FileVolume } from "../../../src/drivers/disks/volumes/file-volume.ts";
 import { runDirectory } from "../../../src/drivers/run-directory.ts";
 import { newFileVolume, volumeContract } from "./volume-contract.ts";
 import { withRecords } from "./disk-records.ts";

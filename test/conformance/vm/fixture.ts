@@ -16,7 +16,7 @@ import type { RunDir, VmDriver, VmHandle, VmIdentity } from "../../../src/driver
 import { runDirectory } from "../../../src/drivers/run-directory.ts";
 import { findVmProcess, recognize, signalVm } from "../../../src/drivers/vm-process.ts";
 import { bundledScript } from "../../bundled-script.ts";
-import { removeWithProcesses } from "../../system/own-processes.ts";
+import { removeWithProcesses } from "../../system/support/own-processes.ts";
 import { makeDriver } from "./make-driver.ts";
 import { withRecords } from "./disk-records.ts";
 

@@ -16,7 +16,7 @@ import { noDeadlineMs } from "../../../src/base/time-limits.ts";
 import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
 import { ignore } from "../../../src/base/os/expected-errors.ts";
 import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
-import { keeperTools, startGuarded } from "../../../src/drivers/guard.ts";
+import { keeperTools, startGuarded } from "../../../src/drivers/supervision/guard.ts";
 import { runnerDriver } from "../../../src/drivers/runner-driver.ts";
 import { commandLine, parentOf, processState } from "../../../src/drivers/vm-process.ts";
 import { endLease, Fixture, type TestVm, forced, killAll, until } from "./fixture.ts";

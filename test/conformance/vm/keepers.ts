@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
 import { commandLine } from "../../../src/drivers/vm-process.ts";
-import { killIfThere } from "../../system/own-processes.ts";
+import { killIfThere } from "../../system/support/own-processes.ts";
 import { until } from "./fixture.ts";
 
 export interface Keepers {

@@ -10,16 +10,16 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeEach, describe, expect, test } from "vitest";
-import { copySnapshot, createSnapshot, replaceVolume } from "../../../src/drivers/snapshots/volume-snapshots.ts";
+import { copySnapshot, createSnapshot, replaceVolume } from "../../../src/drivers/disks/snapshots/volume-snapshots.ts";
 import {
   type PointInTimeView,
   openReflinkView,
   openOfflineView,
-} from "../../../src/drivers/snapshots/point-in-time-view.ts";
-import { withoutDeletedDisks } from "../../../src/drivers/snapshots/view-reading.ts";
-import { IncomingVolume } from "../../../src/drivers/volumes/incoming-volume.ts";
+} from "../../../src/drivers/disks/snapshots/point-in-time-view.ts";
+import { withoutDeletedDisks } from "../../../src/drivers/disks/snapshots/view-reading.ts";
+import { IncomingVolume } from "../../../src/drivers/disks/volumes/incoming-volume.ts";
 import { runDirectory } from "../../../src/drivers/run-directory.ts";
-import { canReflink } from "../../../src/drivers/snapshots/reflink.ts";
+import { canReflink } from "../../../src/drivers/disks/snapshots/reflink.ts";
 import { sampleBytes } from "../../seeds.ts";
 import { withRecords } from "./disk-records.ts";
 

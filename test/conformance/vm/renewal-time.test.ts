@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
-import { readDeadline } from "../../../src/drivers/lease-file.ts";
-import { Watchdog } from "../../../src/drivers/watchdog.ts";
+import { readDeadline } from "../../../src/drivers/supervision/lease-file.ts";
+import { Watchdog } from "../../../src/drivers/supervision/watchdog.ts";
 
 function setUp() {
   const dir = { path: mkdtempSync(join(tmpdir(), "blixard-renewal-")) };

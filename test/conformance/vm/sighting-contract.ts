@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { noDeadlineMs } from "../../../src/base/time-limits.ts";
 import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
 import type { VmHandle } from "../../../src/drivers/driver.ts";
-import { markReported, readUnreported } from "../../../src/drivers/last-sighting.ts";
+import { markReported, readUnreported } from "../../../src/drivers/supervision/last-sighting.ts";
 import { readJson, writeJson } from "../../../src/drivers/run-directory.ts";
 import { processState } from "../../../src/drivers/vm-process.ts";
 import { endLease, type Fixture, type TestVm, until } from "./fixture.ts";

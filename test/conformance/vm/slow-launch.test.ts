@@ -9,7 +9,7 @@ import { LocalVms } from "../../../src/daemon/worker/local-vms.ts";
 import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
 import type { VmHandle } from "../../../src/drivers/driver.ts";
 import { runDirectory } from "../../../src/drivers/run-directory.ts";
-import { Watchdog } from "../../../src/drivers/watchdog.ts";
+import { Watchdog } from "../../../src/drivers/supervision/watchdog.ts";
 import { Fixture, forced, type TestVm } from "./fixture.ts";
 
 const fixture = new Fixture("process");

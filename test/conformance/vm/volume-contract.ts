@@ -7,11 +7,11 @@ import { expect, test } from "vitest";
 import { nvramOffsets } from "../../../src/base/nvram-format.ts";
 import { layoutOf } from "../../../src/core/state-machine/model/disks/snapshot-layout.ts";
 import { type Volume, withNvramFirst } from "../../../src/core/state-machine/model/disks/volume-layout.ts";
-import { FileVolume } from "../../../src/drivers/volumes/file-volume.ts";
+import { FileVolume } from "../../../src/drivers/disks/volumes/file-volume.ts";
 import { makeRunDirectory, runDirectory } from "../../../src/drivers/run-directory.ts";
-import { firmwareFiles } from "../../../src/drivers/volumes/uefi-variables.ts";
-import type { ImageDisk, VolumeStore } from "../../../src/drivers/volumes/volume-store.ts";
-import { sectionOf } from "../../../src/drivers/volumes/volume-transfer.ts";
+import { firmwareFiles } from "../../../src/drivers/disks/volumes/uefi-variables.ts";
+import type { ImageDisk, VolumeStore } from "../../../src/drivers/disks/volumes/volume-store.ts";
+import { sectionOf } from "../../../src/drivers/disks/volumes/volume-transfer.ts";
 import {
   chunkOf,
   contentOf,

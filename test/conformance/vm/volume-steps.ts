@@ -4,10 +4,10 @@ import { randomUUID } from "node:crypto";
 import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
 import { withLargerRange, withNewDisk } from "../../../src/core/state-machine/model/disks/vm-disks.ts";
 import { disksOf, type Volume } from "../../../src/core/state-machine/model/disks/volume-layout.ts";
-import type { PointInTimeView } from "../../../src/drivers/snapshots/point-in-time-view.ts";
-import type { DiskChunk } from "../../../src/drivers/volumes/incoming-volume.ts";
-import type { Rollback, VolumeStore } from "../../../src/drivers/volumes/volume-store.ts";
-import { hashOf, isZero } from "../../../src/drivers/volumes/volume-transfer.ts";
+import type { PointInTimeView } from "../../../src/drivers/disks/snapshots/point-in-time-view.ts";
+import type { DiskChunk } from "../../../src/drivers/disks/volumes/incoming-volume.ts";
+import type { Rollback, VolumeStore } from "../../../src/drivers/disks/volumes/volume-store.ts";
+import { hashOf, isZero } from "../../../src/drivers/disks/volumes/volume-transfer.ts";
 
 export const mebibyte = 1024 * 1024;
 export const quietly = { onBytes: (): void => undefined };

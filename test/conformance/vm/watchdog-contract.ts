@@ -12,7 +12,7 @@ import { expect, test } from "vitest";
 import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
 import type { Adoption, VmHandle } from "../../../src/drivers/driver.ts";
 import { commandLine, findVmProcess, processState } from "../../../src/drivers/vm-process.ts";
-import { fenceMs, readWatchdog } from "../../../src/drivers/watchdog.ts";
+import { fenceMs, readWatchdog } from "../../../src/drivers/supervision/watchdog.ts";
 import { endLease, type Fixture, type TestVm, killAll, until } from "./fixture.ts";
 
 /** Longer than a busy machine needs to adopt a VM. */

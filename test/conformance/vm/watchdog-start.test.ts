@@ -7,9 +7,9 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { readWatchdog, Watchdog } from "../../../src/drivers/watchdog.ts";
-import { eventually } from "../../system/eventually.ts";
-import { isAlive } from "../../system/own-processes.ts";
+import { readWatchdog, Watchdog } from "../../../src/drivers/supervision/watchdog.ts";
+import { eventually } from "../../system/support/eventually.ts";
+import { isAlive } from "../../system/support/own-processes.ts";
 
 test("a watchdog that never finds its VM ends when the run directory is deleted", async () => {
   const dir = { path: join(tmpdir(), randomUUID()) };

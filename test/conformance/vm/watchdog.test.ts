@@ -13,17 +13,18 @@ import { afterAll, describe, expect, test } from "vitest";
 import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
 import type { RunDir } from "../../../src/drivers/driver.ts";
 import { writeJson } from "../../../src/drivers/run-directory.ts";
-import { readAliveMs } from "../../../src/drivers/last-sighting.ts";
+import { readAliveMs } from "../../../src/drivers/supervision/last-sighting.ts";
 import { processState } from "../../../src/drivers/vm-process.ts";
-import { readFenced, readWatchdog, Watchdog } from "../../../src/drivers/watchdog.ts";
-import { isAlive, processesIn, removeWithProcesses } from "../../system/own-processes.ts";
+import { readFenced, readWatchdog, Watchdog } from "../../../src/drivers/supervision/watchdog.ts";
+import { isAlive, processesIn, removeWithProcesses } from "../../system/support/own-processes.ts";
 import { until } from "./fixture.ts";
 
 const patienceMs = 30_000;
 const root = realpathSync(mkdtempSync(join(tmpdir(), "blixard-watchdogs-")));
 afterAll(() => removeWithProcesses(root));
 
-const sourceOf = (name: string): string => fileURLToPath(new URL(`../../../src/drivers/${name}`, import.meta.url));
+const sourceOf = (name: string): string =>
+  fileURLToPath(new URL(`../../../src/drivers/supervision/${name}`, import.meta.url));
 const farMs = (): number => sinceBootMs() + 600_000;
 
 interface Guest {

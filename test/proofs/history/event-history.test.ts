@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { decodeSegment } from "../../../src/monitoring/event-log/segment-format.ts";
 import { eventFloor, eventLimit } from "../../../src/core/state-machine/state/events.ts";
 import { applyRecovery } from "../../../src/core/state-machine/state/group-events.ts";
-import { StateLog } from "../../unit/core/state-machine/machine-log.ts";
+import { StateLog } from "../../unit/core/state-machine/state-log.ts";
 import { keepAll, RecordedLog } from "../../unit/monitoring/event-log/recorded-log.ts";
 
 async function filled(count = 6_500): Promise<RecordedLog> {

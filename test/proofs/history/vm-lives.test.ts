@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../src/core/raft/random.ts";
-import { create, name, report } from "../../unit/core/state-machine/machine-log.ts";
+import { create, name, report } from "../../unit/core/state-machine/state-log.ts";
 import { keepAll, RecordedLog } from "../../unit/monitoring/event-log/recorded-log.ts";
 
 function remove(one: RecordedLog, vm: string): void {

@@ -3,7 +3,7 @@
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { verifyLines } from "../../../src/checker/verify/check.ts";
-import { create, worker } from "../../unit/core/state-machine/machine-log.ts";
+import { create, worker } from "../../unit/core/state-machine/state-log.ts";
 import { member } from "../../unit/core/raft/member.ts";
 import { LoneNode } from "../../unit/core/member/lone-node.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Daemons in one process raise the level of their cluster. `test/system/level-raise.test.ts` tests the same with
- * processes and 0.6.0.
+ * Daemons in one process raise the level of their cluster. `test/system/upgrades/level-raise.test.ts` tests the same
+ * with processes and 0.6.0.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -13,8 +13,8 @@ import { formatOf, openStorageIn } from "../../../src/daemon/host/node-storage.t
 import { unfence } from "../../../src/daemon/host/offline.ts";
 import { openSqliteStorage } from "../../../src/log-store/sqlite.ts";
 import { connectClient, type Connection } from "../../../src/transport/client.ts";
-import { assertEqualDigests } from "../../system/equal-digests.ts";
-import { eventually } from "../../system/eventually.ts";
+import { assertEqualDigests } from "../../system/support/equal-digests.ts";
+import { eventually } from "../../system/support/eventually.ts";
 
 let root = "";
 const running = new Map<string, Daemon>();

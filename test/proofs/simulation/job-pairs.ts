@@ -13,7 +13,7 @@ import { Scheduler } from "../../../src/sim/world/scheduler.ts";
 import type { Result } from "../../../src/core/worker/vms/event.ts";
 import { type JobTable, type WantedKind, wantedKinds } from "../../../src/core/worker/vms/job-table.ts";
 import { step } from "../../../src/core/worker/vms/step.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../unit/core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../unit/core/state-machine/state-log.ts";
 
 export const operations = [...wantedKinds, "kill", "lease-end", "crash"] as const;
 type Operation = (typeof operations)[number];

@@ -5,7 +5,7 @@ import { spawn, type Task } from "../../../src/core/loops/task.ts";
 import { KeyClient } from "../../../src/sim/shards/key-client.ts";
 import { ShardCluster } from "../../../src/sim/shards/shard-cluster.ts";
 import type { HistoryOperation } from "../../../src/checker/verify/history/history-operation.ts";
-import { listedTogether, writtenTogether } from "../../system/batch-history.ts";
+import { listedTogether, writtenTogether } from "../../system/support/batch-history.ts";
 
 export interface Race {
   readonly problems: readonly string[];

@@ -1,4 +1,7 @@
-/** Files and pools that go back in time, or are other ones (row D2). `test/system/stamps.test.ts` has real guests. */
+/**
+ * Files and pools that go back in time, or are other ones (row D2). `test/system/replicas/stamps.test.ts` has real
+ * guests.
+ */
 
 import { expect, test } from "vitest";
 import { type Cell, cells, changes, isAboutLog, type Outcome, playCell, titleOf } from "./stamp-table.ts";

@@ -32,7 +32,7 @@ import type { PlacedLine } from "../../../src/trace/reading/reader.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { TraceUpkeep, type UpkeepReport } from "../../../src/trace/writing/upkeep.ts";
 import { openTraceWriter, type TraceWriterOptions } from "../../../src/trace/writing/writer.ts";
-import { eventually } from "../../system/eventually.ts";
+import { eventually } from "../../system/support/eventually.ts";
 
 let root: string;
 let directory: string;

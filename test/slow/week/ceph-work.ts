@@ -1,7 +1,7 @@
 /** Wednesday evening: the site gets a Ceph, and a VM in it. `failures.ts` lets that VM move and fail over. */
 
 import { expect } from "vitest";
-import { TestCeph } from "../../system/ceph.ts";
+import { TestCeph } from "../../system/support/ceph.ts";
 import { cephVm } from "./guests.ts";
 import { type Inspection, until } from "./inspection.ts";
 import type { Site } from "./site.ts";

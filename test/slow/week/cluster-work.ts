@@ -1,7 +1,7 @@
 /** Thursday: the operator works on everything but the VMs, which must not notice it. */
 
 import { expect } from "vitest";
-import type { Json } from "../../system/program.ts";
+import type { Json } from "../../system/support/program.ts";
 import { until } from "./inspection.ts";
 import type { Site } from "./site.ts";
 import type { Step } from "./step.ts";

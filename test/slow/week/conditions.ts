@@ -1,8 +1,8 @@
 /** The conditions under which the week is lived. BLIXARD_WEEK chooses them. */
 
 import { type ChildProcess, spawn } from "node:child_process";
-import { atThisPace } from "../../system/eventually.ts";
-import { SlowDisk } from "../../system/slow-disk.ts";
+import { atThisPace } from "../../system/support/eventually.ts";
+import { SlowDisk } from "../../system/support/slow-disk.ts";
 
 const kinds = ["usual", "busy", "slow-disks"] as const;
 type Kind = (typeof kinds)[number];

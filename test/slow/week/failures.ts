@@ -1,8 +1,8 @@
 /** Friday to Sunday: each machine reboots, one is cut off, all lose their power, and one dies and is replaced. */
 
 import { expect } from "vitest";
-import type { Json } from "../../system/program.ts";
-import type { SmallMachine } from "../../system/small-machine.ts";
+import type { Json } from "../../system/support/program.ts";
+import type { SmallMachine } from "../../system/support/small-machine.ts";
 import { bringCephVm, takeCephVmFrom } from "./ceph-work.ts";
 import { expectKeys } from "./cluster-work.ts";
 import { stretched } from "./conditions.ts";

@@ -3,8 +3,8 @@
 import { mkdirSync } from "node:fs";
 import { expect } from "vitest";
 import { settingValue } from "../../../src/core/state-machine/model/vms/vm-settings.ts";
-import type { Json } from "../../system/program.ts";
-import type { SmallMachine } from "../../system/small-machine.ts";
+import type { Json } from "../../system/support/program.ts";
+import type { SmallMachine } from "../../system/support/small-machine.ts";
 import { writeGuestFiles } from "./guests.ts";
 import { until } from "./inspection.ts";
 import { type Workload, settingsOf } from "./setting-uses.ts";

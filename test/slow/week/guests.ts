@@ -9,9 +9,9 @@ import { join, relative } from "node:path";
 import { cpioArchive } from "../../../src/drivers/qemu/guests/cpio-archive.ts";
 import { defaultGuestImage } from "../../../src/drivers/qemu/guests/guest-image.ts";
 import { guestInit } from "../../../src/drivers/qemu/guests/guest-init.ts";
-import { echoDisk } from "../../system/boot-disk.ts";
-import { processesIn } from "../../system/own-processes.ts";
-import { isFrozen } from "../../system/freezer-here.ts";
+import { echoDisk } from "../../system/support/boot-disk.ts";
+import { processesIn } from "../../system/support/own-processes.ts";
+import { isFrozen } from "../../system/support/freezer-here.ts";
 
 /** Starts the web server, and then the init of the built-in guest. */
 const init = `#!/bin/sh

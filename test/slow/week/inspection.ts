@@ -3,9 +3,9 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
-import { eventually, isFinal } from "../../system/eventually.ts";
-import type { Json } from "../../system/program.ts";
-import type { SmallMachine } from "../../system/small-machine.ts";
+import { eventually, isFinal } from "../../system/support/eventually.ts";
+import type { Json } from "../../system/support/program.ts";
+import type { SmallMachine } from "../../system/support/small-machine.ts";
 import { stretched, unexplainedIn } from "./conditions.ts";
 import { cephVm, guestsOf, pcDisk, pcDiskOffset } from "./guests.ts";
 import { type Site, waitMs } from "./site.ts";

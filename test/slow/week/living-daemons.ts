@@ -3,8 +3,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { always } from "../../system/eventually.ts";
-import { type Json, type Outcome, parseJson } from "../../system/program.ts";
+import { always } from "../../system/support/eventually.ts";
+import { type Json, type Outcome, parseJson } from "../../system/support/program.ts";
 
 /** The name or the address of a machine of the site. Both end with its number. */
 const machine = String.raw`\b(?:n|192\.0\.2\.)(\d)\b`;

@@ -3,10 +3,10 @@
 import { type ChildProcess, execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { findCommand } from "../../../src/cli/program/program.ts";
-import type { CephLocation, TestCeph } from "../../system/ceph.ts";
-import { makeNetwork } from "../../system/machine-network.ts";
-import { type Json, type Outcome, blixard, succeeded } from "../../system/program.ts";
-import { SmallMachine } from "../../system/small-machine.ts";
+import type { CephLocation, TestCeph } from "../../system/support/ceph.ts";
+import { makeNetwork } from "../../system/support/machine-network.ts";
+import { type Json, type Outcome, blixard, succeeded } from "../../system/support/program.ts";
+import { SmallMachine } from "../../system/support/small-machine.ts";
 import { Conditions, stretched } from "./conditions.ts";
 import { LivingDaemons } from "./living-daemons.ts";
 import { Workstation } from "./workstation.ts";

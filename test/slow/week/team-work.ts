@@ -1,7 +1,7 @@
 /** A team works beside a second one. */
 
 import { expect } from "vitest";
-import { TeamDay, type TeamSite, teamSteps } from "../../system/team-day.ts";
+import { TeamDay, type TeamSite, teamSteps } from "../../system/support/team-day.ts";
 import { until } from "./inspection.ts";
 import { type Site, waitMs } from "./site.ts";
 import type { Step } from "./step.ts";

@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { within } from "../../system/eventually.ts";
-import { type Outcome, parseJson, programFile, programUnderTest } from "../../system/program.ts";
+import { within } from "../../system/support/eventually.ts";
+import { type Outcome, parseJson, programFile, programUnderTest } from "../../system/support/program.ts";
 import { stretched } from "./conditions.ts";
 
 interface HttpsCall {

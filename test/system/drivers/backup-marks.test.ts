@@ -8,7 +8,7 @@ import { seed } from "../../seeds.ts";
 import { doubtfulEvents, harmlessEvents, type BitmapEvent, play } from "./tracked-volume.ts";
 
 const bitmaps = "drivers/qemu/disks/backup-bitmaps.ts";
-const storedBitmaps = "drivers/snapshots/dirty-bitmaps.ts";
+const storedBitmaps = "drivers/disks/snapshots/dirty-bitmaps.ts";
 
 type Mistake = readonly [name: string, file: string, right: string, wrong: string, ...events: BitmapEvent[]];
 

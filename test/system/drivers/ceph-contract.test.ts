@@ -20,8 +20,8 @@ import { findAddresses } from "../../../src/drivers/ceph/image-client.ts";
 import { ImageServer } from "../../../src/drivers/ceph/image-server.ts";
 import { RbdImage } from "../../../src/drivers/ceph/rbd-image.ts";
 import { siteAt } from "../../unit/core/loops/ceph/ceph-bench.ts";
-import { missingForCeph, TestCeph } from "../ceph.ts";
-import { eventually } from "../eventually.ts";
+import { missingForCeph, TestCeph } from "../support/ceph.ts";
+import { eventually } from "../support/eventually.ts";
 
 const mebibyte = 2 ** 20;
 const hour = 3_600;

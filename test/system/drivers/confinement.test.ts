@@ -30,18 +30,18 @@ import { confineDirectory, readOwn, shareFile } from "../../../src/drivers/confi
 import { machineObstacle } from "../../../src/drivers/confinement/confinement-support.ts";
 import type { VmDriver, VmHandle } from "../../../src/drivers/driver.ts";
 import { endReason } from "../../../src/drivers/end-reason.ts";
-import { NbdProcess } from "../../../src/drivers/qemu/replicas/nbd-process.ts";
+import { NbdProcess } from "../../../src/drivers/qemu/links/nbd-process.ts";
 import { imagePath } from "../../../src/drivers/qemu/qemu-confinement.ts";
 import { qemuDriver, type QemuDriverOptions } from "../../../src/drivers/qemu/qemu-driver.ts";
 import { connectIn, readUnconfined } from "../../../src/drivers/run-directory.ts";
 import { commandLine, parentOf, processState } from "../../../src/drivers/vm-process.ts";
-import { readWatchdog } from "../../../src/drivers/watchdog.ts";
+import { readWatchdog } from "../../../src/drivers/supervision/watchdog.ts";
 import { adopt, bootMs, Fixture, forced, killAll, start, type TestVm, until } from "../../conformance/vm/fixture.ts";
 import { missingProgram } from "../../optional-programs.ts";
-import { asQemu, expectConfined, lowPorts, userOf } from "../confined-process.ts";
-import { isAlive, processesIn, removeWithProcesses } from "../own-processes.ts";
-import { hasAcl, setDefaultAcl } from "../posix-acl.ts";
-import { programDirectory } from "../program-directory.ts";
+import { asQemu, expectConfined, lowPorts, userOf } from "../support/confined-process.ts";
+import { isAlive, processesIn, removeWithProcesses } from "../support/own-processes.ts";
+import { hasAcl, setDefaultAcl } from "../support/posix-acl.ts";
+import { programDirectory } from "../support/program-directory.ts";
 
 const reason = missingProgram("qemu-system-x86_64", "qemu-nbd", "swtpm") ?? (await machineObstacle());
 if (reason !== null) process.stdout.write(`no QEMU is confined: ${reason}\n`);

@@ -11,8 +11,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { qemuDriver } from "../../../src/drivers/qemu/qemu-driver.ts";
 import { runDirectory, volumePath } from "../../../src/drivers/run-directory.ts";
 import { bootMs, Fixture, forced, runInGuest, start, type TestVm, until } from "../../conformance/vm/fixture.ts";
-import { hasDirectVolume } from "../direct-files.ts";
-import { missingForQemu } from "../qemu-here.ts";
+import { hasDirectVolume } from "../support/direct-files.ts";
+import { missingForQemu } from "../support/qemu-here.ts";
 
 const succeeds = (script: string): boolean => spawnSync("sh", ["-c", script]).status === 0;
 const canMount =

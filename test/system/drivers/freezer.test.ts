@@ -13,17 +13,17 @@ import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
 import type { RunDir, VmHandle } from "../../../src/drivers/driver.ts";
 import { cgroupDirectory, guestCgroupOf, removeGuestCgroup } from "../../../src/base/os/cgroups.ts";
 import { GuestCgroup } from "../../../src/drivers/guest-cgroup.ts";
-import { readAliveMs } from "../../../src/drivers/last-sighting.ts";
+import { readAliveMs } from "../../../src/drivers/supervision/last-sighting.ts";
 import { runDirectory, writeJson } from "../../../src/drivers/run-directory.ts";
 import { processState } from "../../../src/drivers/vm-process.ts";
-import { readWatchdog, Watchdog } from "../../../src/drivers/watchdog.ts";
+import { readWatchdog, Watchdog } from "../../../src/drivers/supervision/watchdog.ts";
 import { adopt, bootMs, Fixture, graceful, runInGuest, type TestVm, until } from "../../conformance/vm/fixture.ts";
 import { keepersIn, signalKeepers } from "../../conformance/vm/keepers.ts";
 import { guardOf } from "../../conformance/vm/watchdog-contract.ts";
-import { eventsIn } from "../ceph-vm.ts";
-import { isFrozen, missingForFreezer, thawByForce } from "../freezer-here.ts";
-import { isAlive, processesIn, removeWithProcesses } from "../own-processes.ts";
-import { missingForQemu } from "../qemu-here.ts";
+import { eventsIn } from "../support/ceph-vm.ts";
+import { isFrozen, missingForFreezer, thawByForce } from "../support/freezer-here.ts";
+import { isAlive, processesIn, removeWithProcesses } from "../support/own-processes.ts";
+import { missingForQemu } from "../support/qemu-here.ts";
 
 const patienceMs = 30_000;
 /** Long, so that a busy machine confirms in time. */

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { withLargerRange, withNewDisk } from "../../../src/core/state-machine/model/disks/vm-disks.ts";
 import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
-import { ensureVolume } from "../../../src/drivers/volumes/volume-file.ts";
+import { ensureVolume } from "../../../src/drivers/disks/volumes/volume-file.ts";
 import { qemuArguments, rangeNode } from "../../../src/drivers/qemu/qemu-arguments.ts";
 import { QemuDisks } from "../../../src/drivers/qemu/disks/qemu-disks.ts";
 import { QmpClient } from "../../../src/drivers/qemu/qmp-client.ts";

@@ -8,15 +8,15 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 
 import type { Name } from "../../../src/core/state-machine/model/records.ts";
 import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
-import { readDeadline } from "../../../src/drivers/lease-file.ts";
+import { readDeadline } from "../../../src/drivers/supervision/lease-file.ts";
 import { runDirectory } from "../../../src/drivers/run-directory.ts";
 import { runnerDriver } from "../../../src/drivers/runner-driver.ts";
 import { Fixture, type TestVm, until } from "../../conformance/vm/fixture.ts";
 import { keepersIn, signalKeepers } from "../../conformance/vm/keepers.ts";
-import { HangingDisk, missingForHangingDisk } from "../hanging-disk.ts";
-import { endProcessesIn, isAlive, processesIn, removeWithProcesses } from "../own-processes.ts";
-import { DataDisk, missingForMounts } from "../pool-files.ts";
-import { missingForQemu } from "../qemu-here.ts";
+import { HangingDisk, missingForHangingDisk } from "../support/hanging-disk.ts";
+import { endProcessesIn, isAlive, processesIn, removeWithProcesses } from "../support/own-processes.ts";
+import { DataDisk, missingForMounts } from "../support/pool-files.ts";
+import { missingForQemu } from "../support/qemu-here.ts";
 
 const leaseMs = 6_000;
 /** The default kill budget. */

@@ -20,13 +20,13 @@ import { probeOf } from "../../../src/drivers/guests/health-probe.ts";
 import { JoinedNetwork } from "../../../src/drivers/network/joined-network.ts";
 import { Namespace } from "../../../src/drivers/network/namespace.ts";
 import { overlayObstacle } from "../../../src/drivers/network/overlay-support.ts";
-import { eventually } from "../eventually.ts";
-import { freeAddress } from "../free-port.ts";
-import { endProcessesIn, guardProcessesIn, isAlive, processesIn } from "../own-processes.ts";
+import { eventually } from "../support/eventually.ts";
+import { freeAddress } from "../support/free-port.ts";
+import { endProcessesIn, guardProcessesIn, isAlive, processesIn } from "../support/own-processes.ts";
 import { lonePlan } from "../../unit/drivers/network/plan.ts";
 import { machineObstacle } from "../../../src/drivers/confinement/confinement-support.ts";
 import { commandLine } from "../../../src/drivers/vm-process.ts";
-import { expectConfined, lowPorts, userOf } from "../confined-process.ts";
+import { expectConfined, lowPorts, userOf } from "../support/confined-process.ts";
 
 const reason = await overlayObstacle();
 if (reason !== null) process.stdout.write(`no network process is tested on this machine: ${reason}\n`);

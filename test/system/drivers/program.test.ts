@@ -10,7 +10,7 @@ import type { Program } from "../../../src/core/state-machine/model/records.ts";
 import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
 import type { VmHandle } from "../../../src/drivers/driver.ts";
 import { processState } from "../../../src/drivers/vm-process.ts";
-import { readWatchdog } from "../../../src/drivers/watchdog.ts";
+import { readWatchdog } from "../../../src/drivers/supervision/watchdog.ts";
 import { adopt, Fixture, type TestVm, until } from "../../conformance/vm/fixture.ts";
 
 const patienceMs = 30_000;

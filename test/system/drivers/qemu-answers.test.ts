@@ -9,17 +9,17 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert, describe, expect, onTestFinished, test } from "vitest";
 
 import type { VmSpec } from "../../../src/core/state-machine/model/records.ts";
-import { fileOptions } from "../../../src/drivers/qemu/replicas/link-nodes.ts";
+import { fileOptions } from "../../../src/drivers/qemu/links/link-nodes.ts";
 import { OpenedFile } from "../../../src/drivers/qemu/disks/opened-file.ts";
 import { hasMarker } from "../../../src/drivers/qemu/guest-pause.ts";
 import { QemuControl } from "../../../src/drivers/qemu/qemu-control.ts";
 import { qemuDriver } from "../../../src/drivers/qemu/qemu-driver.ts";
 import { QmpClient } from "../../../src/drivers/qemu/qmp-client.ts";
 import { type AskQemu, Qmp } from "../../../src/drivers/qemu/qmp-commands.ts";
-import { journalDisk, journalOn } from "../boot-disk.ts";
-import { eventually } from "../eventually.ts";
-import { endProcessesIn, isAlive } from "../own-processes.ts";
-import { missingForQemu } from "../qemu-here.ts";
+import { journalDisk, journalOn } from "../support/boot-disk.ts";
+import { eventually } from "../support/eventually.ts";
+import { endProcessesIn, isAlive } from "../support/own-processes.ts";
+import { missingForQemu } from "../support/qemu-here.ts";
 
 const waitMs = 60_000;
 const boot = { firmware: "bios", machine: "pc-q35-7.2" };
@@ -61,7 +61,7 @@ describe.skipIf(missingForQemu() !== null)("the answers of QEMU", () => {
       qemu.pauseForLease();
       await eventually(() => qemu.isPaused(), waitMs, "the guest stands still");
     });
-    const adoption = await qemuDriver({ cacheDirectory: join(dir.path, "../images") }).adopt(dir);
+    const adoption = await qemuDriver({ cacheDirectory: join(dir.path, "../disks/images") }).adopt(dir);
     assert(adoption.kind === "running");
     await adoption.handle.pause(waitMs).finally(() => adoption.handle.close());
     await control(async (qemu) => {

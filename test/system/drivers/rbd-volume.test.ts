@@ -11,7 +11,7 @@ import { releaseWriters } from "../../../src/core/loops/ceph/fence.ts";
 import type { ImageRecord, ImageFencingEpoch } from "../../../src/drivers/ceph/image-record.ts";
 import { RbdImage } from "../../../src/drivers/ceph/rbd-image.ts";
 import { RbdVolume } from "../../../src/drivers/ceph/rbd-volume.ts";
-import type { VolumeStore } from "../../../src/drivers/volumes/volume-store.ts";
+import type { VolumeStore } from "../../../src/drivers/disks/volumes/volume-store.ts";
 import { newFileVolume, volumeContract } from "../../conformance/vm/volume-contract.ts";
 import {
   contentOf,
@@ -24,7 +24,7 @@ import {
 } from "../../conformance/vm/volume-steps.ts";
 import { createDb, db, CephCluster } from "../../unit/core/state-machine/decisions/ceph-cluster.ts";
 import { siteAt } from "../../unit/core/loops/ceph/ceph-bench.ts";
-import { missingForCeph, TestCeph } from "../ceph.ts";
+import { missingForCeph, TestCeph } from "../support/ceph.ts";
 
 const node = "n1";
 let ceph: TestCeph;

@@ -8,11 +8,11 @@ import { expect, onTestFinished, test } from "vitest";
 import { volumeBlockdev, volumeNode } from "../../../src/drivers/qemu/qemu-arguments.ts";
 import { QmpClient } from "../../../src/drivers/qemu/qmp-client.ts";
 import { Qmp } from "../../../src/drivers/qemu/qmp-commands.ts";
-import { writeKey } from "../../../src/drivers/qemu/replicas/link-key.ts";
-import { linkDirectoryName, LinkNodes } from "../../../src/drivers/qemu/replicas/link-nodes.ts";
-import { NbdProcess } from "../../../src/drivers/qemu/replicas/nbd-process.ts";
+import { writeKey } from "../../../src/drivers/qemu/links/link-key.ts";
+import { linkDirectoryName, LinkNodes } from "../../../src/drivers/qemu/links/link-nodes.ts";
+import { NbdProcess } from "../../../src/drivers/qemu/links/nbd-process.ts";
 import { skipWithout } from "../../optional-programs.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
 
 const mib = 2 ** 20;
 const waitMs = 60_000;

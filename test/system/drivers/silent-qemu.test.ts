@@ -25,9 +25,9 @@ import { type AskQemu, Qmp } from "../../../src/drivers/qemu/qmp-commands.ts";
 import { QmpConnection } from "../../../src/drivers/qemu/qmp-connection.ts";
 import { recordedState } from "../../../src/drivers/qemu/recorded-state.ts";
 import { processState } from "../../../src/drivers/vm-process.ts";
-import { ensureVolume } from "../../../src/drivers/volumes/volume-file.ts";
+import { ensureVolume } from "../../../src/drivers/disks/volumes/volume-file.ts";
 import { missingProgram, skipWithout } from "../../optional-programs.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
 
 const waitMs = 60_000;
 const reason = missingProgram("qemu-system-x86_64");

@@ -10,15 +10,15 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Chance } from "../../../src/sim/world/chance.ts";
-import { takeRestingBitmaps, trackRestingVolume } from "../../../src/drivers/snapshots/dirty-bitmaps.ts";
-import { type PointInTimeView, openOfflineView } from "../../../src/drivers/snapshots/point-in-time-view.ts";
+import { takeRestingBitmaps, trackRestingVolume } from "../../../src/drivers/disks/snapshots/dirty-bitmaps.ts";
+import { type PointInTimeView, openOfflineView } from "../../../src/drivers/disks/snapshots/point-in-time-view.ts";
 import { volumeBlockdev, volumeNode } from "../../../src/drivers/qemu/qemu-arguments.ts";
 import { QemuControl } from "../../../src/drivers/qemu/qemu-control.ts";
 import { Qmp } from "../../../src/drivers/qemu/qmp-commands.ts";
 import { QmpClient } from "../../../src/drivers/qemu/qmp-client.ts";
 import { clearRunDirectory, volumePath } from "../../../src/drivers/run-directory.ts";
 import { processState } from "../../../src/drivers/vm-process.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
 
 const mib = 2 ** 20;
 const waitMs = 60_000;

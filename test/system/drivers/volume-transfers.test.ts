@@ -25,7 +25,7 @@ import { volumePath } from "../../../src/drivers/run-directory.ts";
 import { jobWorker } from "../../unit/daemon/worker/job-worker.ts";
 import type { VmDiskPiece, VmDiskRequest } from "../../../src/transport/messages.generated.ts";
 import type { Init } from "../../../src/transport/wire.ts";
-import { create, name } from "../../unit/core/state-machine/machine-log.ts";
+import { create, name } from "../../unit/core/state-machine/state-log.ts";
 import { Scenario } from "../../unit/core/worker/vms/scenario.ts";
 import { allWithRecords } from "../../conformance/vm/disk-records.ts";
 

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import type { Value, Values } from "../../../src/cli/provider/values.ts";
 import { BackupKey } from "../../../src/base/os/backup-key.ts";
-import { bootDisk } from "../boot-disk.ts";
+import { bootDisk } from "../support/boot-disk.ts";
 
 export interface Sample {
   /**

@@ -12,8 +12,8 @@ import { connectClient, type Connection } from "../../../src/transport/client.ts
 import { uriOf } from "../../../src/transport/tls/certificate.ts";
 import { certifyOwnKey } from "../../../src/transport/tls/certificate-writer.ts";
 import { skipWithout } from "../../optional-programs.ts";
-import { formWithoutKeys } from "../cluster-level.ts";
-import { Cluster } from "../cluster.ts";
+import { formWithoutKeys } from "../support/cluster-level.ts";
+import { Cluster } from "../support/cluster.ts";
 
 let root = "";
 const running = new Map<string, Daemon>();

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { startDaemon } from "../../../src/daemon/daemon.ts";
 import { connectClient } from "../../../src/transport/client.ts";
 import { latestCheckpoint } from "../../../src/checker/verify/checkpoints/checkpoint.ts";
-import { atThisPace, eventually } from "../eventually.ts";
+import { atThisPace, eventually } from "../support/eventually.ts";
 import { blixard } from "../../unit/cli/captured.ts";
 
 test("the daemon shows its check, names the traces, and records a violation in them", async () => {

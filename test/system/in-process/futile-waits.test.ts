@@ -9,9 +9,9 @@ import { awaitMoved, awaitRestarted, waitForVm } from "../../../src/client/vms/v
 import { awaitReturned, monitorDrain } from "../../../src/client/workers/worker-drain.ts";
 import { type Daemon, startDaemon } from "../../../src/daemon/daemon.ts";
 import { blixard } from "../../unit/cli/captured.ts";
-import { answerOf } from "../command-here.ts";
-import { eventually } from "../eventually.ts";
-import { removeWithProcesses } from "../own-processes.ts";
+import { answerOf } from "../support/command-here.ts";
+import { eventually } from "../support/eventually.ts";
+import { removeWithProcesses } from "../support/own-processes.ts";
 
 const root = mkdtempSync(join(tmpdir(), "blixard-waits-"));
 const daemons: Daemon[] = [];

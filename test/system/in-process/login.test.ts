@@ -20,7 +20,7 @@ import { uriOf } from "../../../src/transport/tls/certificate.ts";
 import { certifyOwnKey } from "../../../src/transport/tls/certificate-writer.ts";
 import { kvMethods } from "../../../src/transport/messages.generated.ts";
 import { blixard } from "../../unit/cli/captured.ts";
-import { removeWithProcesses } from "../own-processes.ts";
+import { removeWithProcesses } from "../support/own-processes.ts";
 
 let root = "";
 let daemon: Daemon;

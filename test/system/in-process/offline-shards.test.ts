@@ -15,7 +15,7 @@ import { readEvidence, recoverIn, restoreIn, unfence } from "../../../src/daemon
 import { recoveryGap } from "../../../src/core/member/recovery-state.ts";
 import type { Row, Storage } from "../../../src/log-store/storage.ts";
 import { GroupLogs, keyIn, keysOf, put, snapshotOf, stepTo } from "../../unit/core/state-machine/group-logs.ts";
-import { StateLog } from "../../unit/core/state-machine/machine-log.ts";
+import { StateLog } from "../../unit/core/state-machine/state-log.ts";
 
 const a = keyIn(1, 2);
 const b = keyIn(2, 2);

@@ -14,7 +14,7 @@ import { hashOfKey } from "../../../src/transport/tls/certificate.ts";
 import { securityOfUser } from "../../../src/transport/tls/user-security.ts";
 import { createUserKeys } from "../../../src/transport/tls/user-keys.ts";
 import { protoPath } from "../../../src/transport/wire.ts";
-import { calls } from "../call-table.ts";
+import { calls } from "../support/call-table.ts";
 import { type RawClient, rawClient, requestFields } from "../../unit/transport/http2/raw-client.ts";
 import { clusterId, errorOf, until } from "../../unit/transport/loopback.ts";
 import { createAuthority, keysOf } from "../../unit/transport/tls/test-keys.ts";

@@ -8,8 +8,8 @@ import { unknownValue } from "../../../src/cli/provider/values.ts";
 import { overlayObstacle } from "../../../src/drivers/network/overlay-support.ts";
 import { Fields } from "../../../src/web/server/fields.ts";
 import { vmCalls } from "../../../src/web/server/vm-calls.ts";
-import { bootDisk, bootIso } from "../boot-disk.ts";
-import { missingForQemu } from "../qemu-here.ts";
+import { bootDisk, bootIso } from "../support/boot-disk.ts";
+import { missingForQemu } from "../support/qemu-here.ts";
 import { firstKey, secondKey } from "./attribute-samples.ts";
 import { type ProviderStage, startProvider } from "./provider-client.ts";
 

@@ -9,10 +9,10 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Values } from "../../../src/cli/provider/values.ts";
 import { overlayObstacle } from "../../../src/drivers/network/overlay-support.ts";
-import { bootDisk, bootIso } from "../boot-disk.ts";
-import { ImageServer } from "../image-server.ts";
-import { kernelOf } from "../kernel-file.ts";
-import { missingForQemu } from "../qemu-here.ts";
+import { bootDisk, bootIso } from "../support/boot-disk.ts";
+import { ImageServer } from "../support/image-server.ts";
+import { kernelOf } from "../support/kernel-file.ts";
+import { missingForQemu } from "../support/qemu-here.ts";
 import { baseDisk, resourceSamples, type Sample } from "./attribute-samples.ts";
 import { type ManagedResource, type ProviderStage, settableAttributes, startProvider } from "./provider-client.ts";
 

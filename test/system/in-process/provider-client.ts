@@ -1,6 +1,6 @@
 /**
  * Calls the provider in the order in which OpenTofu does, within the test process. A run of OpenTofu takes a second of
- * processor time, which is too much for hundreds of plans. The tests that use `../tofu.ts` run the real one.
+ * processor time, which is too much for hundreds of plans. The tests that use `../support/tofu.ts` run the real one.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -12,7 +12,7 @@ import { startDaemon } from "../../../src/daemon/daemon.ts";
 import { Provider, type Request } from "../../../src/cli/provider/provider.ts";
 import { isKnown, unpack, type Values } from "../../../src/cli/provider/values.ts";
 import { blixard, type RunResult } from "../../unit/cli/captured.ts";
-import type { Json } from "../program.ts";
+import type { Json } from "../support/program.ts";
 
 const packed = (values: Values | null) => ({ msgpack: encode(values) });
 

@@ -16,12 +16,12 @@ import { prepareFolder } from "../../../src/client/backup/share-check.ts";
 import { VmArchive } from "../../../src/client/backup/vm-archive.ts";
 import { type Daemon, startDaemon } from "../../../src/daemon/daemon.ts";
 import { BackupProcess } from "../../../src/daemon/worker/backups/backup-process.ts";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import { missingS3Server, s3Key, type S3Server, startS3Server } from "../../s3-server.ts";
-import { spec } from "../../unit/core/state-machine/machine-log.ts";
+import { spec } from "../../unit/core/state-machine/state-log.ts";
 import { refusal, StrictS3 } from "../../unit/client/backup/strict-s3.ts";
 import { blixard } from "../../unit/cli/captured.ts";
-import { removeWithProcesses } from "../own-processes.ts";
+import { removeWithProcesses } from "../support/own-processes.ts";
 
 const mib = 2 ** 20;
 const withoutS3 = missingS3Server();

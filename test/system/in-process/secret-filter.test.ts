@@ -11,7 +11,7 @@ import { type Connection, connectClient } from "../../../src/transport/client.ts
 import * as messages from "../../../src/transport/messages.generated.ts";
 import type { AnyMethod } from "../../../src/transport/wire.ts";
 import { blixard } from "../../unit/cli/captured.ts";
-import { removeWithProcesses } from "../own-processes.ts";
+import { removeWithProcesses } from "../support/own-processes.ts";
 
 const secret = "s3cr3t";
 const argv = ["sleep", "600"];

@@ -11,7 +11,7 @@ import { Operation } from "../../../src/cli/provider/operation.ts";
 import { vmResource } from "../../../src/cli/provider/vm-resource.ts";
 import { skipWithout } from "../../optional-programs.ts";
 import { blixard } from "../../unit/cli/captured.ts";
-import { bootDisk, bootIso } from "../boot-disk.ts";
+import { bootDisk, bootIso } from "../support/boot-disk.ts";
 
 /** One worker with the runner `deaf`, whose guest never shuts down. */
 async function oneWorker() {

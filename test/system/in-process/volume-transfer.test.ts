@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fc, test as property } from "@fast-check/vitest";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { chunkBytes } from "../../../src/drivers/volumes/chunk-reader.ts";
+import { chunkBytes } from "../../../src/drivers/disks/volumes/chunk-reader.ts";
 import {
   type VolumePiece,
   type VolumeProgress,
@@ -16,7 +16,7 @@ import {
   receiveVolume,
   sectionOf,
   type SectionRequest,
-} from "../../../src/drivers/volumes/volume-transfer.ts";
+} from "../../../src/drivers/disks/volumes/volume-transfer.ts";
 
 let root: string;
 let source: string;

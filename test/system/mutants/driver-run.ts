@@ -8,7 +8,7 @@ import type { Verdict } from "../../../src/checker/verify/verdict.ts";
 import type { Mutant } from "../../proofs/mutants/mutation.ts";
 import { type Finding, gravest, lawOf, type Symptom } from "../../proofs/mutants/trial.ts";
 import { afterFailedCommand } from "../../proofs/mutants/unseen-kinds.ts";
-import { blixard } from "../program.ts";
+import { blixard } from "../support/program.ts";
 import { mutantFile, reachedFile } from "./daemon-switch.ts";
 import { GuestJudge, SymptomFound } from "./guest-judge.ts";
 import { type Scenario, scenarios, Stage } from "./scenarios.ts";

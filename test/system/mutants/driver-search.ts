@@ -29,8 +29,8 @@ export interface DriverPlan {
  * the first part that matches.
  */
 const parts = [
-  /^drivers\/(?:permits\/|volumes\/disk-gate)/,
-  /^drivers\/(?:volumes|snapshots|replicas|pools)\//,
+  /^drivers\/disks\/(?:permits\/|volumes\/disk-gate)/,
+  /^drivers\/disks\//,
   /^drivers\/qemu\//,
   /^drivers\//,
   /^daemon\/worker\//,

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { DamageSite, diskFile, missingForSite } from "../../chaos/damage-site.ts";
 import { markingDisk } from "../../chaos/marking-guest.ts";
-import { eventually } from "../eventually.ts";
-import type { TestNode } from "../test-node.ts";
+import { eventually } from "../support/eventually.ts";
+import type { TestNode } from "../support/test-node.ts";
 import { GuestJudge, SymptomFound } from "./guest-judge.ts";
 
 const missing = missingForSite();

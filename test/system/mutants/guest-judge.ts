@@ -12,10 +12,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { DamageSite } from "../../chaos/damage-site.ts";
 import { DataLedger, type MarkedFile } from "../../chaos/data-ledger.ts";
 import type { Symptom } from "../../proofs/mutants/trial.ts";
-import { guestsIn } from "../evidence.ts";
-import { isFrozen } from "../freezer-here.ts";
-import type { OwnProcess } from "../own-processes.ts";
-import type { TestNode } from "../test-node.ts";
+import { guestsIn } from "../support/evidence.ts";
+import { isFrozen } from "../support/freezer-here.ts";
+import type { OwnProcess } from "../support/own-processes.ts";
+import type { TestNode } from "../support/test-node.ts";
 
 const lookEveryMs = 250;
 /** A guest that runs writes several times during so many looks, on an idle machine. */

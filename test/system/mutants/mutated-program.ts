@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { modulesIn, mutate, type Mutant } from "../../proofs/mutants/mutation.ts";
-import { programUnderTest } from "../program.ts";
+import { programUnderTest } from "../support/program.ts";
 
 /** `directory` must be empty. */
 export async function buildMutatedProgram(directory: string): Promise<readonly Mutant[]> {
@@ -20,8 +20,14 @@ export async function buildMutatedProgram(directory: string): Promise<readonly M
   for (const [file, text] of texts) writeFileSync(join(directory, "src", file), text);
 
   const dist = join(directory, "dist");
-  const { bundle } = await import(pathToFileURL(join(programUnderTest, "bin/bundle.js")).href);
+  const { bundle } = await import(pathToFileURL(join(programUnderTest, "bin/build/bundle.js")).href);
   await bundle(directory, dist, { daemon: ["daemon/daemon.js"] });
-  await promisify(execFile)(process.execPath, [join(directory, "bin/code-cache.js"), "daemon", directory, dist, dist]);
+  await promisify(execFile)(process.execPath, [
+    join(directory, "bin/build/code-cache.js"),
+    "daemon",
+    directory,
+    dist,
+    dist,
+  ]);
   return mutants;
 }

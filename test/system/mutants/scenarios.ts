@@ -2,9 +2,9 @@
 
 import { setTimeout as delay } from "node:timers/promises";
 import { imageName, poolName } from "../../chaos/damage-site.ts";
-import { eventually } from "../eventually.ts";
-import type { Json } from "../program.ts";
-import type { TestNode } from "../test-node.ts";
+import { eventually } from "../support/eventually.ts";
+import type { Json } from "../support/program.ts";
+import type { TestNode } from "../support/test-node.ts";
 import type { GuestJudge } from "./guest-judge.ts";
 import type { SealedSite } from "./sealed-site.ts";
 

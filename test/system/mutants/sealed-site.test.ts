@@ -5,8 +5,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { isAlive } from "../own-processes.ts";
-import { programUnderTest } from "../program.ts";
+import { isAlive } from "../support/own-processes.ts";
+import { programUnderTest } from "../support/program.ts";
 import { missingForSealedSite, SealedSite } from "./sealed-site.ts";
 
 const missing = missingForSealedSite();

@@ -14,10 +14,10 @@ import { fileURLToPath } from "node:url";
 import { cgroupDirectory, cgroupOf } from "../../../src/base/os/cgroups.ts";
 import { DamageSite, missingForSite } from "../../chaos/damage-site.ts";
 import { missingProgram } from "../../optional-programs.ts";
-import { patientLeases, shortLeases, steadyLeader } from "../cluster.ts";
-import { eventually } from "../eventually.ts";
-import { missingForFreezer } from "../freezer-here.ts";
-import type { TestNode } from "../test-node.ts";
+import { patientLeases, shortLeases, steadyLeader } from "../support/cluster.ts";
+import { eventually } from "../support/eventually.ts";
+import { missingForFreezer } from "../support/freezer-here.ts";
+import type { TestNode } from "../support/test-node.ts";
 import { directoryVariable } from "./daemon-switch.ts";
 
 const sealScript = fileURLToPath(new URL("seal.sh", import.meta.url));

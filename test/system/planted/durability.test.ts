@@ -3,9 +3,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { eventually } from "../eventually.ts";
-import { SlowDisk } from "../slow-disk.ts";
-import type { TestNode } from "../test-node.ts";
+import { eventually } from "../support/eventually.ts";
+import { SlowDisk } from "../support/slow-disk.ts";
+import type { TestNode } from "../support/test-node.ts";
 import { catchesUp, command, keysAt, killBeforeRows, leads, statusWhen, storedAt, writeRows } from "./node-steps.ts";
 import { usePlantedBugs } from "./planted-bugs.ts";
 import { earlyElections, waitMs } from "./planted-cluster.ts";

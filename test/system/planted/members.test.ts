@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 import { configurationOf } from "../../../src/core/raft/configuration.ts";
-import { eventually, within } from "../eventually.ts";
+import { eventually, within } from "../support/eventually.ts";
 import {
   catchesUp,
   command,

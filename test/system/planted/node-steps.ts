@@ -4,10 +4,10 @@ import { randomUUID } from "node:crypto";
 import { openStorageIn } from "../../../src/daemon/host/node-storage.ts";
 import type { StoredGroup } from "../../../src/log-store/storage.ts";
 import type { GroupStatus } from "../../../src/transport/messages.generated.ts";
-import { eventually } from "../eventually.ts";
-import { processesIn } from "../own-processes.ts";
-import type { Json } from "../program.ts";
-import type { TestNode } from "../test-node.ts";
+import { eventually } from "../support/eventually.ts";
+import { processesIn } from "../support/own-processes.ts";
+import type { Json } from "../support/program.ts";
+import type { TestNode } from "../support/test-node.ts";
 import { waitMs } from "./planted-cluster.ts";
 
 /** Runs a command that must succeed, with enough time for a busy machine. */

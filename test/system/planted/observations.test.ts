@@ -9,12 +9,12 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
 import { mostDifferentMs } from "../../../src/core/loops/firewall-lines.ts";
-import { countingDisk, countsOn } from "../boot-disk.ts";
-import { eventually } from "../eventually.ts";
-import { freeAddress } from "../free-port.ts";
-import { isFrozen } from "../freezer-here.ts";
-import { killIfThere, processesIn } from "../own-processes.ts";
-import type { TestNode } from "../test-node.ts";
+import { countingDisk, countsOn } from "../support/boot-disk.ts";
+import { eventually } from "../support/eventually.ts";
+import { freeAddress } from "../support/free-port.ts";
+import { isFrozen } from "../support/freezer-here.ts";
+import { killIfThere, processesIn } from "../support/own-processes.ts";
+import type { TestNode } from "../support/test-node.ts";
 import { command, createVm, registerWorkers } from "./node-steps.ts";
 import { usePlantedBugs } from "./planted-bugs.ts";
 import { type NodePlan, type PlantedCluster, waitMs } from "./planted-cluster.ts";
@@ -121,9 +121,7 @@ plantedBug("a driver ignores the force with which the source of a live migration
 });
 
 plantedBug("QEMU answers a write that only one of the two files has", {
-  patches: [
-    { file: "drivers/qemu/replicas/link-nodes.js", right: '"vote-threshold": 2,', wrong: '"vote-threshold": 1,' },
-  ],
+  patches: [{ file: "drivers/qemu/links/link-nodes.js", right: '"vote-threshold": 2,', wrong: '"vote-threshold": 1,' }],
   law: "InSyncHasFlushed",
   rejectedAt: ["ObserveLink"],
   says: /n2 has a QEMU that answers a write of `db` when it is in 1 of these files: own, replica/,
@@ -141,7 +139,7 @@ plantedBug("QEMU answers a write that only one of the two files has", {
 plantedBug("a resync leaves out its last round", {
   patches: [
     {
-      file: "drivers/qemu/replicas/qemu-link.js",
+      file: "drivers/qemu/links/qemu-link.js",
       right: "await jobs.lastRound(rest);",
       // The guest writes for a moment. Then the driver goes on as if all was sent.
       wrong: `this.#pause.end("finish-link-work"); await this.#run("cont"); while ((await this.#unsent(file)) === 0); this.#pause.add("link-work"); await this.#run("stop"); await this.#changes.begin(link); return this.#enterQuorum(target, await this.#unsent(file));`,
@@ -159,7 +157,7 @@ plantedBug("a resync leaves out its last round", {
 plantedBug("a driver lets the guest run during the last round of a resync", {
   patches: [
     {
-      file: "drivers/qemu/replicas/qemu-link.js",
+      file: "drivers/qemu/links/qemu-link.js",
       right: "await jobs.lastRound(rest);",
       wrong: `await jobs.lastRound(rest); await this.#run("cont"); while ((await this.#unsent(file)) === 0); await this.#run("stop"); await this.#changes.begin(link); return this.#enterQuorum(target, 0);`,
     },
@@ -212,14 +210,14 @@ plantedBug("the gate takes a file that has gone back in time for sound", {
 plantedBug("the deletion of a snapshot removes the disk", {
   patches: [
     {
-      file: "drivers/snapshots/volume-snapshots.js",
+      file: "drivers/disks/snapshots/volume-snapshots.js",
       right: "isRequested }), snapshotPath(dir, name));",
       wrong: "isRequested }), volumePath(dir));",
     },
     // Each of these two checks would stop that call.
-    { file: "drivers/permits/destructive-calls.js", right: "path === permit.path || isInside", wrong: "true" },
+    { file: "drivers/disks/permits/destructive-calls.js", right: "path === permit.path || isInside", wrong: "true" },
     {
-      file: "drivers/permits/destructive-calls.js",
+      file: "drivers/disks/permits/destructive-calls.js",
       right: 'kind !== "absent" && identity !== file.identity',
       wrong: "false",
     },

@@ -1,15 +1,15 @@
 /**
  * Turns a planted bug into a test: real daemons run with the bug, the test proves without their traces that it has
- * happened, and the unchanged `verify` must reject the run. Unlike the simulator, this also finds a trace line that says
- * something else than the code has done.
+ * happened, and the unchanged `verify` must reject the run. Unlike the simulator, this also finds a trace line that
+ * says something else than the code has done.
  */
 
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeAll, expect, test } from "vitest";
 import { skipWithout } from "../../optional-programs.ts";
-import { endProcessesIn } from "../own-processes.ts";
-import { useRun } from "../run.ts";
+import { endProcessesIn } from "../support/own-processes.ts";
+import { useRun } from "../support/run.ts";
 import { PlantedCluster } from "./planted-cluster.ts";
 import { type Patch, PrivateProgram } from "./private-program.ts";
 

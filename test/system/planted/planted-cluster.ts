@@ -1,11 +1,11 @@
 /** A cluster in which some daemons have a planted bug. */
 
-import { Cluster } from "../cluster.ts";
-import { eventually } from "../eventually.ts";
-import { guestsIn } from "../evidence.ts";
-import type { OwnProcess } from "../own-processes.ts";
-import { type Json, blixard, succeeded } from "../program.ts";
-import type { LaunchOptions, TestNode } from "../test-node.ts";
+import { Cluster } from "../support/cluster.ts";
+import { eventually } from "../support/eventually.ts";
+import { guestsIn } from "../support/evidence.ts";
+import type { OwnProcess } from "../support/own-processes.ts";
+import { type Json, blixard, succeeded } from "../support/program.ts";
+import type { LaunchOptions, TestNode } from "../support/test-node.ts";
 
 /** The deadline of a wait. It is for a very busy machine. */
 export const waitMs = 90_000;

@@ -2,7 +2,7 @@
 
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { programUnderTest } from "../program.ts";
+import { programUnderTest } from "../support/program.ts";
 
 /** A change of one line. */
 export interface Patch {

@@ -1,8 +1,8 @@
 /** Bugs in `cluster recover`. `planted-bugs.ts` explains these tests. */
 
 import { expect } from "vitest";
-import type { Json } from "../program.ts";
-import type { TestNode } from "../test-node.ts";
+import type { Json } from "../support/program.ts";
+import type { TestNode } from "../support/test-node.ts";
 import { command, keysAt, killBeforeRows, registerWorkers, votersAt, writeRows } from "./node-steps.ts";
 import { usePlantedBugs } from "./planted-bugs.ts";
 import { type PlantedCluster, earlyElections } from "./planted-cluster.ts";

@@ -1,9 +1,9 @@
 /** Bugs that thaw a frozen guest. `planted-bugs.ts` explains these tests. The leader is the only voter. */
 
-import { eventually } from "../eventually.ts";
-import { isFrozen } from "../freezer-here.ts";
-import { isAlive } from "../own-processes.ts";
-import type { TestNode } from "../test-node.ts";
+import { eventually } from "../support/eventually.ts";
+import { isFrozen } from "../support/freezer-here.ts";
+import { isAlive } from "../support/own-processes.ts";
+import type { TestNode } from "../support/test-node.ts";
 import { command, createVm, registerWorkers } from "./node-steps.ts";
 import { usePlantedBugs } from "./planted-bugs.ts";
 import { type PlantedCluster, waitMs } from "./planted-cluster.ts";

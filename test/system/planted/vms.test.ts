@@ -3,8 +3,8 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { eventually } from "../eventually.ts";
-import { endProcessesIn } from "../own-processes.ts";
+import { eventually } from "../support/eventually.ts";
+import { endProcessesIn } from "../support/own-processes.ts";
 import { catchesUp, command, createVm, registerWorkers, startStubbornService, statusWhen } from "./node-steps.ts";
 import { usePlantedBugs } from "./planted-bugs.ts";
 import { earlyElections, waitMs } from "./planted-cluster.ts";

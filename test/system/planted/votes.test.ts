@@ -1,7 +1,7 @@
 /** Bugs in elections and quorums. `planted-bugs.ts` explains these tests. */
 
 import { expect } from "vitest";
-import { eventually } from "../eventually.ts";
+import { eventually } from "../support/eventually.ts";
 import { catchesUp, command, keysAt, leads, statusWhen, storedAt } from "./node-steps.ts";
 import { usePlantedBugs } from "./planted-bugs.ts";
 import { earlyElections, waitMs } from "./planted-cluster.ts";

@@ -13,7 +13,7 @@ import { writeEvidence } from "../../../src/trace/exports/evidence.ts";
 import { ExportFile } from "../../../src/trace/exports/export-file.ts";
 import { verifyTraces } from "../../../src/checker/verify/check.ts";
 import { ownSpecDirectory } from "../../../src/checker/verify/load-specification.ts";
-import type { Json } from "../../system/program.ts";
+import type { Json } from "../../system/support/program.ts";
 import { linesOutsideSchema } from "./export-schema.ts";
 import {
   hashedAgain,

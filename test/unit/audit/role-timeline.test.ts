@@ -8,7 +8,7 @@ import { eventCauseLevel } from "../../../src/core/state-machine/model/level.ts"
 import type { Role } from "../../../src/core/state-machine/model/access/role.ts";
 import { eventsAfter } from "../../../src/core/state-machine/state/events.ts";
 import { listUsers } from "../../../src/core/state-machine/state/query.ts";
-import { StateLog, name } from "../core/state-machine/machine-log.ts";
+import { StateLog, name } from "../core/state-machine/state-log.ts";
 
 const add = (user: string, role: Role, more = {}): Command => {
   return { kind: "user-add", name: name(user), role, sha256: "0".repeat(64), ttlMs: 1, ...more };

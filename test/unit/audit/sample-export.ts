@@ -10,7 +10,7 @@ import { ChainWriter } from "../../../src/trace/exports/record-chain.ts";
 import { findRuns } from "../../../src/trace/reading/trace-files.ts";
 import { createKeyPair, uriOf } from "../../../src/transport/tls/certificate.ts";
 import { certifyAuthority, certifySubject } from "../../../src/transport/tls/certificate-writer.ts";
-import type { Json } from "../../system/program.ts";
+import type { Json } from "../../system/support/program.ts";
 
 const sample = resolve(import.meta.dirname, "../../samples/accepted/leader-killed");
 const run = openRun(findRuns([sample])[0]!, { schema: true, allowTorn: false, warn: () => {} });

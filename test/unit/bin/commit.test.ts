@@ -21,7 +21,7 @@ const git = (...args: readonly string[]): string =>
 
 /** Calls the function of the build, which is plain JavaScript. */
 async function written(): Promise<string> {
-  const { writeCommit } = (await import(pathToFileURL(join(ownRoot, "bin/commit.js")).href)) as {
+  const { writeCommit } = (await import(pathToFileURL(join(ownRoot, "bin/build/commit.js")).href)) as {
     writeCommit: (root: string, directory: string) => void;
   };
   writeCommit(root, dist);

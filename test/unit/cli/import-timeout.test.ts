@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
-import { bootDisk } from "../../system/boot-disk.ts";
+import { bootDisk } from "../../system/support/boot-disk.ts";
 import { blixard } from "./captured.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-import-timeout-"));

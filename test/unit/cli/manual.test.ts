@@ -136,7 +136,7 @@ test("LICENSE names the licence of package.json, and Debian's copyright file eac
   const { license } = JSON.parse(textOf("package.json")) as { license: string };
   expect(textOf("LICENSE")).toContain(`(SPDX: ${license})`);
   expect(textOf("LICENSE")).toContain("https://www.apache.org/licenses/LICENSE-2.0");
-  const libraries = [...textOf("bin/bundle-page.js").matchAll(/^ {2}"?(?:@\w+\/)?(\w+)"?: \[/gm)];
+  const libraries = [...textOf("bin/build/bundle-page.js").matchAll(/^ {2}"?(?:@\w+\/)?(\w+)"?: \[/gm)];
   expect(libraries.map(([, name]) => name)).toContain("uplot");
   for (const [, name] of libraries) expect(textOf("share/debian/copyright").toLowerCase()).toContain(name);
 });
@@ -181,7 +181,7 @@ test("SECURITY.md names each file that reads binary numbers, unless only nodes o
     "src/log-store/",
     "src/monitoring/usage/time-series.ts",
   ];
-  const ofQemu = ["src/drivers/qemu/disks/joined-connections.ts", "src/drivers/volumes/nbd-client.ts"];
+  const ofQemu = ["src/drivers/qemu/disks/joined-connections.ts", "src/drivers/disks/volumes/nbd-client.ts"];
   const named = [...textOf("SECURITY.md").matchAll(/`(src\/[^`]+)`/g)].map(([, path = ""]) => path);
   const readers = readdirSync(join(root, "src"), { recursive: true, encoding: "utf8" })
     .map((path) => join("src", path))

@@ -13,11 +13,11 @@ import { notifyLevel } from "../../../src/core/state-machine/model/level.ts";
 import { changesAfter } from "../../../src/core/state-machine/state/incidents.ts";
 import { Notifier, type NotifierParts } from "../../../src/daemon/notifier.ts";
 import { type Delivery, deliver } from "../../../src/monitoring/notify/delivery.ts";
-import type { Json } from "../../system/program.ts";
-import { StateLog, name, worker } from "../core/state-machine/machine-log.ts";
+import type { Json } from "../../system/support/program.ts";
+import { StateLog, name, worker } from "../core/state-machine/state-log.ts";
 import { troublesIn } from "../core/worker/duties/trouble-survey.ts";
 
-// `test/system/notifications.test.ts` has the process around it.
+// `test/system/monitoring/notifications.test.ts` has the process around it.
 vi.mock("../../../src/daemon/host/notify-process.ts", () => ({
   deliverBy: (_command: unknown, delivery: Delivery) => track(deliver(delivery)),
 }));

@@ -14,10 +14,10 @@ import { getVm, replicaOf } from "../../../src/core/state-machine/state/query.ts
 import { Notifier, type NotifierParts } from "../../../src/daemon/notifier.ts";
 import { type Delivery, deliver } from "../../../src/monitoring/notify/delivery.ts";
 import type { Message } from "../../../src/monitoring/notify/message.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../core/state-machine/state-log.ts";
 import { troublesIn } from "../core/worker/duties/trouble-survey.ts";
 
-// `test/system/notifications.test.ts` has the process around it.
+// `test/system/monitoring/notifications.test.ts` has the process around it.
 vi.mock("../../../src/daemon/host/notify-process.ts", () => ({
   deliverBy: (_command: unknown, delivery: Delivery) => track(deliver(delivery)),
 }));

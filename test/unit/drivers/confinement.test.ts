@@ -10,7 +10,7 @@ import { withOrdinaryOomScore } from "../../../src/base/os/oom-score.ts";
 import { rightsObstacle } from "../../../src/drivers/confinement/confinement-support.ts";
 import { driverError } from "../../../src/drivers/end-reason.ts";
 import { readTail, tailBytes } from "../../../src/drivers/log-tail.ts";
-import { hasCopyFailed } from "../../../src/drivers/qemu/replicas/link-events.ts";
+import { hasCopyFailed } from "../../../src/drivers/qemu/links/link-events.ts";
 import { isExiting } from "../../../src/drivers/qemu/recorded-state.ts";
 import { scopeCommand, serviceIn } from "../../../src/drivers/vm-scope.ts";
 

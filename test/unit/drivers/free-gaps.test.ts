@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Volume } from "../../../src/core/state-machine/model/disks/volume-layout.ts";
-import { gapsWithData } from "../../../src/drivers/volumes/volume-fitting.ts";
-import { ensureVolume } from "../../../src/drivers/volumes/volume-file.ts";
+import { gapsWithData } from "../../../src/drivers/disks/volumes/volume-fitting.ts";
+import { ensureVolume } from "../../../src/drivers/disks/volumes/volume-file.ts";
 import { withRecords } from "../../conformance/vm/disk-records.ts";
 
 const mib = 2 ** 20;

@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { Chance } from "../../../src/sim/world/chance.ts";
-import { NbdClient } from "../../../src/drivers/volumes/nbd-client.ts";
+import { NbdClient } from "../../../src/drivers/disks/volumes/nbd-client.ts";
 import { seed } from "../../seeds.ts";
 
 const blockBytes = 2 ** 28;

@@ -5,9 +5,9 @@ import files from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { copyViewToFile } from "../../../src/drivers/snapshots/view-copy.ts";
-import { openReflinkView, openOfflineView } from "../../../src/drivers/snapshots/point-in-time-view.ts";
-import { canReflink } from "../../../src/drivers/snapshots/reflink.ts";
+import { copyViewToFile } from "../../../src/drivers/disks/snapshots/view-copy.ts";
+import { openReflinkView, openOfflineView } from "../../../src/drivers/disks/snapshots/point-in-time-view.ts";
+import { canReflink } from "../../../src/drivers/disks/snapshots/reflink.ts";
 import { makeSparse, scratchDirectory } from "./sparse-files.ts";
 
 /** The file system clones only empty files. */

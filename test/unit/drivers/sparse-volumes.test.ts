@@ -8,18 +8,23 @@ import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import type { Volume } from "../../../src/core/state-machine/model/disks/volume-layout.ts";
 import type { AskSection } from "../../../src/base/os/disk-section.ts";
 import { Holes } from "../../../src/base/os/holes.ts";
-import { fileDevice } from "../../../src/drivers/volumes/block-device.ts";
-import { ChunkReader } from "../../../src/drivers/volumes/chunk-reader.ts";
-import { FileVolume } from "../../../src/drivers/volumes/file-volume.ts";
-import { PatchDraft } from "../../../src/drivers/replicas/patch-draft.ts";
-import { relocateVolume } from "../../../src/drivers/pools/volume-relocation.ts";
-import { digestOfData } from "../../../src/drivers/replicas/volume-digest.ts";
-import { fitVolume } from "../../../src/drivers/volumes/volume-fitting.ts";
-import { findDamage, type Scrub } from "../../../src/drivers/replicas/volume-scrub.ts";
-import { hashesAt, listDataAt, readSection, receiveVolume } from "../../../src/drivers/volumes/volume-transfer.ts";
+import { fileDevice } from "../../../src/drivers/disks/volumes/block-device.ts";
+import { ChunkReader } from "../../../src/drivers/disks/volumes/chunk-reader.ts";
+import { FileVolume } from "../../../src/drivers/disks/volumes/file-volume.ts";
+import { PatchDraft } from "../../../src/drivers/disks/copies/patch-draft.ts";
+import { relocateVolume } from "../../../src/drivers/disks/pools/volume-relocation.ts";
+import { digestOfData } from "../../../src/drivers/disks/copies/volume-digest.ts";
+import { fitVolume } from "../../../src/drivers/disks/volumes/volume-fitting.ts";
+import { findDamage, type Scrub } from "../../../src/drivers/disks/copies/volume-scrub.ts";
+import {
+  hashesAt,
+  listDataAt,
+  readSection,
+  receiveVolume,
+} from "../../../src/drivers/disks/volumes/volume-transfer.ts";
 import { skipWithout } from "../../optional-programs.ts";
 import { countSearches, makeSparse, mib, scratchDirectory, textsAt } from "./sparse-files.ts";
-import { forDraft } from "../../../src/drivers/permits/destructive-calls.ts";
+import { forDraft } from "../../../src/drivers/disks/permits/destructive-calls.ts";
 import { withRecords } from "../../conformance/vm/disk-records.ts";
 
 const sizeMib = 2 ** 21;

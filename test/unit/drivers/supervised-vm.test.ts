@@ -8,7 +8,7 @@ import type { Mechanism } from "../../../src/drivers/mechanism.ts";
 import { runDirectory } from "../../../src/drivers/run-directory.ts";
 import { SupervisedVm } from "../../../src/drivers/supervised-vm.ts";
 import { processState } from "../../../src/drivers/vm-process.ts";
-import { Watchdog } from "../../../src/drivers/watchdog.ts";
+import { Watchdog } from "../../../src/drivers/supervision/watchdog.ts";
 
 const uuid = "0b5c0d6e-7a8f-4b1c-9d2e-3f4a5b6c7d8e";
 const root = mkdtempSync(join(tmpdir(), "blixard-supervised-"));

@@ -17,7 +17,7 @@ import {
   signalVm,
   uuidVariable,
 } from "../../../src/drivers/vm-process.ts";
-import { guestsIn } from "../../system/evidence.ts";
+import { guestsIn } from "../../system/support/evidence.ts";
 
 const uuid = "0b5c0d6e-7a8f-4b1c-9d2e-3f4a5b6c7d8e";
 

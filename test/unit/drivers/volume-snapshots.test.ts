@@ -25,10 +25,10 @@ import {
   removeSnapshot,
   replaceVolume,
   undoReplacement,
-} from "../../../src/drivers/snapshots/volume-snapshots.ts";
-import { openOfflineView } from "../../../src/drivers/snapshots/point-in-time-view.ts";
-import { keepVolume, separateVolume, setVolumeAside } from "../../../src/drivers/snapshots/kept-volume.ts";
-import { installVolume } from "../../../src/drivers/volumes/volume-integrity.ts";
+} from "../../../src/drivers/disks/snapshots/volume-snapshots.ts";
+import { openOfflineView } from "../../../src/drivers/disks/snapshots/point-in-time-view.ts";
+import { keepVolume, separateVolume, setVolumeAside } from "../../../src/drivers/disks/snapshots/kept-volume.ts";
+import { installVolume } from "../../../src/drivers/disks/volumes/volume-integrity.ts";
 import { sampleBytes } from "../../seeds.ts";
 import { permitFor, withRecords } from "../../conformance/vm/disk-records.ts";
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { Cluster } from "../../system/cluster.ts";
-import { Pace, always, eventually } from "../../system/eventually.ts";
-import type { TestNode } from "../../system/test-node.ts";
+import { Cluster } from "../../system/support/cluster.ts";
+import { Pace, always, eventually } from "../../system/support/eventually.ts";
+import type { TestNode } from "../../system/support/test-node.ts";
 
 const waitMs = 60_000;
 

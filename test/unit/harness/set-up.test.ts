@@ -1,7 +1,7 @@
 /** The set-up of `npm start` and `npm test` is never silent for long (row O1). */
 
 import { expect, onTestFinished, test, vi } from "vitest";
-import { runQuietly, step } from "../../../bin/build.js";
+import { runQuietly, step } from "../../../bin/build/build.js";
 
 test("a step shows that it goes on while its program runs", async () => {
   let printed = "";

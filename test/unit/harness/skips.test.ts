@@ -81,7 +81,7 @@ describe("the log of skips", () => {
       `import { describe, test } from "vitest";
       import { skipWithout } from ${moduleOf("optional-programs.ts")};
       import { optionalPart } from ${moduleOf("skips/optional-part.ts")};
-      import { story } from ${moduleOf("system/story.ts")};
+      import { story } from ${moduleOf("system/support/story.ts")};
       test("runs", () => {});
       test.skipIf(true)("condition", () => {});
       describe.skipIf(true)("suite", () => test("inner", () => {}));

@@ -8,7 +8,7 @@ import { UserError } from "../../../src/base/errors.ts";
 import type { SessionRequest } from "../../../src/transport/messages.generated.ts";
 import type { SessionHandler, SessionStream } from "../../../src/transport/service.ts";
 import { type Session, type SessionOptions, openSession } from "../../../src/transport/session.ts";
-import { StateLog } from "../core/state-machine/machine-log.ts";
+import { StateLog } from "../core/state-machine/state-log.ts";
 import { type ServerOfTest, errorOf, handlersOf, startServer } from "./loopback.ts";
 
 /** The daemon does nothing with a request, refuses it before it is in the log, or applies it and loses the answer. */

@@ -14,7 +14,7 @@ import { overviewPage } from "../../../src/web/views/overview.ts";
 import { pendingMigrations } from "../../../src/core/state-machine/decisions/migrations/migration.ts";
 import { getVm } from "../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../core/state-machine/state-log.ts";
 import { stateOf, vmOf } from "./sample-state.ts";
 
 test.each([

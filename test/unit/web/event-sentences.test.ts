@@ -11,7 +11,7 @@ import { local } from "../../../src/transport/access/caller.ts";
 import type { ClusterEvent } from "../../../src/transport/messages.generated.ts";
 import { plainText } from "../../../src/web/sentence.ts";
 import { eventSentence } from "../../../src/web/timeline/event-rows.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../core/state-machine/state-log.ts";
 
 const sentenceOf = (fields: Partial<ClusterEvent>): string =>
   plainText(eventSentence({ subject: "it", nodeId: "n2", text: "", ...fields } as ClusterEvent, (node) => node));

@@ -19,7 +19,7 @@ test("no text is parsed as markup, and nothing is animated", () => {
 test("the page has at most 42 KB packed without console and screen, and comes with the licences", async () => {
   const directory = mkdtempSync(join(tmpdir(), "blixard-page-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const { bundlePage } = await import(join(root, "bin/bundle-page.js"));
+  const { bundlePage } = await import(join(root, "bin/build/bundle-page.js"));
   await bundlePage(root, directory);
   const packed = ["page.html", "page.js", "chunk.js", "blixard.css"].map(
     (name) => gzipSync(readFileSync(join(directory, name))).length,

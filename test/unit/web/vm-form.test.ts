@@ -11,7 +11,7 @@ import { Fields } from "../../../src/web/server/fields.ts";
 import { changeOf, createRequest } from "../../../src/web/server/vm-forms.ts";
 import { refusalText } from "../../../src/web/views/refusal-text.ts";
 import { formSections, type Purpose } from "../../../src/web/views/vm-form.ts";
-import { create, StateLog } from "../core/state-machine/machine-log.ts";
+import { create, StateLog } from "../core/state-machine/state-log.ts";
 
 const fieldsFor = (purpose: Purpose) => formSections(purpose, {}).flatMap(({ fields }) => fields);
 const flagsFor = (purpose: Purpose) => fieldsFor(purpose).map(({ flag }) => flag);

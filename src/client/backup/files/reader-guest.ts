@@ -20,7 +20,7 @@ import { withRights } from "../../../drivers/confinement/confined-command.ts";
 import { confineDirectory, endConfined, grant, ownName } from "../../../drivers/confinement/confined-directory.ts";
 import { newUser } from "../../../drivers/confinement/confined-user.ts";
 import { firstClosed, machineObstacle } from "../../../drivers/confinement/confinement-support.ts";
-import { parentLink, vmEnvironment } from "../../../drivers/guard.ts";
+import { parentLink, vmEnvironment } from "../../../drivers/supervision/guard.ts";
 import { detectAccelerator, emulationArguments } from "../../../drivers/qemu/accelerator.ts";
 import { sandbox } from "../../../drivers/qemu/qemu-arguments.ts";
 import { notify } from "../program-output.ts";

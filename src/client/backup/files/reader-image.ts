@@ -6,7 +6,7 @@ import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { UserError } from "../../../base/errors.ts";
-import { vmEnvironment } from "../../../drivers/guard.ts";
+import { vmEnvironment } from "../../../drivers/supervision/guard.ts";
 import { cpioArchive, type CpioEntry } from "../../../drivers/qemu/guests/cpio-archive.ts";
 import { findGuestParts, initrdEntries } from "../../../drivers/qemu/guests/guest-image.ts";
 import { findModule, modulesWithAlias } from "../../../drivers/qemu/guests/kernel-modules.ts";

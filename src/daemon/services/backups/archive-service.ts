@@ -26,7 +26,7 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
-import { requireWholeSnapshot, contentOfSnapshot } from "../../../drivers/snapshots/snapshot-description.ts";
+import { requireWholeSnapshot, contentOfSnapshot } from "../../../drivers/disks/snapshots/snapshot-description.ts";
 import { forwardCall, forwardStream } from "../forwarded-call.ts";
 import { patched } from "../../../core/state-machine/model/vms/vm-settings.ts";
 import { mostAncestors } from "../../../core/state-machine/decisions/vms/vm-spec.ts";

@@ -32,7 +32,7 @@ import { phrasedError } from "../../../core/state-machine/texts/wording.ts";
 import type { ReplaceDiskRequest, ReplaceDiskResponse } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { datedName } from "../../../drivers/snapshots/snapshot-description.ts";
+import { datedName } from "../../../drivers/disks/snapshots/snapshot-description.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { hasVolumeHere } from "../../worker/backups/point-in-time-views.ts";
 import type { Handover } from "../../worker/backups/incoming-volumes.ts";

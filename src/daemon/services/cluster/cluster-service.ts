@@ -20,7 +20,7 @@ import { monotonicClock } from "../../host/clocks.ts";
 import type { DialNode } from "../../host/connections.ts";
 import type { Reload } from "../../host/reload.ts";
 import type { Certificates } from "../../membership/certificates.ts";
-import type { CheckDuty } from "../../membership/check-duty.ts";
+import type { CheckDuty } from "../../traces/check-duty.ts";
 import type { DuplicateCheck } from "../../membership/duplicate-check.ts";
 import type { Levels } from "../../membership/levels.ts";
 import type { Membership } from "../../membership/membership.ts";

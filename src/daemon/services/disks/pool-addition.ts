@@ -6,7 +6,7 @@ import { isAlive, workerName } from "../../../core/state-machine/state/query.ts"
 import { isMember } from "../../../core/raft/configuration.ts";
 import { configurationInForce } from "../../../core/raft/state.ts";
 import type { PoolResponse } from "../../../transport/messages.generated.ts";
-import type { NewPool } from "../../../drivers/pools/machine-pools.ts";
+import type { NewPool } from "../../../drivers/disks/pools/machine-pools.ts";
 import type { LeftDisk, Members } from "../../worker/disks/left-disks.ts";
 import type { PoolDuty, SubmitReport } from "../../worker/disks/pool-duty.ts";
 import type { ServiceParts } from "../service-parts.ts";

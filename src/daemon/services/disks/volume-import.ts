@@ -13,7 +13,7 @@ import { workerName } from "../../../core/state-machine/state/query.ts";
 import type { VmResponse, VolumeImportRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import type { MachinePool } from "../../../drivers/pools/machine-pools.ts";
+import type { MachinePool } from "../../../drivers/disks/pools/machine-pools.ts";
 import type { BroughtVm } from "../../host/brought-file.ts";
 import { wallClock } from "../../host/clocks.ts";
 import type { LeftDisk } from "../../worker/disks/left-disks.ts";

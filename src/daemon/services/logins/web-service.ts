@@ -18,7 +18,7 @@ import type { Init } from "../../../transport/wire.ts";
 import type { DialNode } from "../../host/connections.ts";
 import { tryCall } from "../../host/member-call.ts";
 import { certificateOf, type Certificates } from "../../membership/certificates.ts";
-import type { WebDuty } from "../../membership/web-duty.ts";
+import type { WebDuty } from "../../web/web-duty.ts";
 import { OidcProvider } from "./oidc-provider.ts";
 import { executeAsked, memberTimeOf, readAs, requireCluster, type ServiceParts, timeoutOf } from "../service-parts.ts";
 import { sortedProjects } from "../../../core/state-machine/model/access/project-rights.ts";

@@ -20,7 +20,7 @@ import { isPlannedOutage } from "../../../core/worker/duties/failover-watch.ts";
 import { build } from "../../host/build.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 import { traceBytes } from "../../host/node-traces.ts";
-import type { CheckDuty } from "../../membership/check-duty.ts";
+import type { CheckDuty } from "../../traces/check-duty.ts";
 import type { Groups } from "../../shards/groups.ts";
 import { shardingOf } from "../kv/shard-service.ts";
 import type { WaitingVms } from "../vms/waiting-vms.ts";

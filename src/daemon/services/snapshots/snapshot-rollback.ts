@@ -18,8 +18,12 @@ import type { ReplicatedState } from "../../../core/state-machine/state/state.ts
 import type { SnapshotProgress, SnapshotView, SnapshotRequest } from "../../../transport/messages.generated.ts";
 import type { CallContext } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { datedName, requireWholeSnapshot, contentOfSnapshot } from "../../../drivers/snapshots/snapshot-description.ts";
-import type { VolumeSnapshot } from "../../../drivers/snapshots/volume-snapshots.ts";
+import {
+  datedName,
+  requireWholeSnapshot,
+  contentOfSnapshot,
+} from "../../../drivers/disks/snapshots/snapshot-description.ts";
+import type { VolumeSnapshot } from "../../../drivers/disks/snapshots/volume-snapshots.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { RemoteSnapshots } from "../../worker/backups/remote-snapshots.ts";
 import type { OnBytes } from "../../worker/backups/snapshots.ts";

@@ -6,7 +6,7 @@ import { titleOf } from "../../../base/workload-name.ts";
 import { snapshotWorkers } from "../../../core/state-machine/decisions/migrations/snapshot-drain.ts";
 import type { NodeId, VmRecord } from "../../../core/state-machine/model/records.ts";
 import type { CallContext } from "../../../transport/service.ts";
-import { isSameSnapshot } from "../../../drivers/snapshots/volume-snapshots.ts";
+import { isSameSnapshot } from "../../../drivers/disks/snapshots/volume-snapshots.ts";
 import { type PlacedSnapshot, RemoteSnapshots } from "../../worker/backups/remote-snapshots.ts";
 import { memberTimeOf } from "../service-parts.ts";
 import type { VmServiceParts } from "../vms/vm-service-parts.ts";

@@ -1,7 +1,7 @@
 /** The calls with which voters and commands collect the traces of former members, and the checkpoints. */
 
 import type { ServiceHandlers } from "../../../transport/service.ts";
-import type { CheckDuty } from "../../membership/check-duty.ts";
+import type { CheckDuty } from "../../traces/check-duty.ts";
 import { asParts, type TraceReading } from "./trace-reading.ts";
 
 interface StoredFileParts {

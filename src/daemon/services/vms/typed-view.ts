@@ -18,7 +18,7 @@ import type {
   VmStatus,
   VmView,
 } from "../../../transport/messages.generated.ts";
-import type { ScrubProgress } from "../../../drivers/replicas/scrub-progress.ts";
+import type { ScrubProgress } from "../../../drivers/disks/copies/scrub-progress.ts";
 import type { Init } from "../../../transport/wire.ts";
 import type { NetworkFirewall } from "../../worker/networks/firewall-status.ts";
 import type { ReplicaView } from "../disks/replica-view.ts";

@@ -2,8 +2,8 @@
 
 import type { NodeId } from "../../../core/state-machine/model/records.ts";
 import type { Connection } from "../../../transport/client.ts";
-import { parseDescription } from "../../../drivers/snapshots/snapshot-description.ts";
-import type { SnapshotSource, VolumeSnapshot } from "../../../drivers/snapshots/volume-snapshots.ts";
+import { parseDescription } from "../../../drivers/disks/snapshots/snapshot-description.ts";
+import type { SnapshotSource, VolumeSnapshot } from "../../../drivers/disks/snapshots/volume-snapshots.ts";
 import type { DialNode } from "../../host/connections.ts";
 import { callAndClose, requireConnection } from "../../host/member-call.ts";
 import { volumePieces } from "../transfers/volume-pieces.ts";

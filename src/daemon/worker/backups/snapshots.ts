@@ -12,18 +12,18 @@ import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
 import { cephVolumeOf } from "../../../core/state-machine/state/ceph-volumes.ts";
 import type { SectionRequest } from "../../../base/os/disk-section.ts";
 import { ignore } from "../../../base/os/expected-errors.ts";
-import { FileVolume } from "../../../drivers/volumes/file-volume.ts";
+import { FileVolume } from "../../../drivers/disks/volumes/file-volume.ts";
 import type { Freeze } from "../../../drivers/guests/freeze-result.ts";
-import { volumeOf } from "../../../drivers/volumes/volume-choice.ts";
-import { confirmHome } from "../../../drivers/volumes/volume-directory.ts";
+import { volumeOf } from "../../../drivers/disks/volumes/volume-choice.ts";
+import { confirmHome } from "../../../drivers/disks/volumes/volume-directory.ts";
 import {
   readSnapshot,
   receiveSnapshot,
   type SnapshotSource,
   type VolumeSnapshot,
-} from "../../../drivers/snapshots/volume-snapshots.ts";
-import type { ArrivedVolume, Replacement, VolumeStore } from "../../../drivers/volumes/volume-store.ts";
-import type { VolumePiece } from "../../../drivers/volumes/volume-transfer.ts";
+} from "../../../drivers/disks/snapshots/volume-snapshots.ts";
+import type { ArrivedVolume, Replacement, VolumeStore } from "../../../drivers/disks/volumes/volume-store.ts";
+import type { VolumePiece } from "../../../drivers/disks/volumes/volume-transfer.ts";
 import { freeDeletedDisks } from "../disks/deleted-disks.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { PointInTimeViews } from "./point-in-time-views.ts";

@@ -2,9 +2,9 @@
 
 import type { Name } from "../../../core/state-machine/model/records.ts";
 import { ignore } from "../../../base/os/expected-errors.ts";
-import { FileVolume } from "../../../drivers/volumes/file-volume.ts";
-import type { NewVolume } from "../../../drivers/volumes/incoming-volume.ts";
-import type { VolumeDraft } from "../../../drivers/volumes/volume-store.ts";
+import { FileVolume } from "../../../drivers/disks/volumes/file-volume.ts";
+import type { NewVolume } from "../../../drivers/disks/volumes/incoming-volume.ts";
+import type { VolumeDraft } from "../../../drivers/disks/volumes/volume-store.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
 export type DraftOptions = Pick<ExecutorOptions, "runs" | "state" | "cephVolumes">;

@@ -20,10 +20,10 @@ import { cephVolumeOf } from "../../../core/state-machine/state/ceph-volumes.ts"
 import { textOf } from "../../../core/state-machine/texts/wording.ts";
 import type { FencingEpoch } from "../../../core/loops/volume-writers.ts";
 import { ignore, logUnexpected } from "../../../base/os/expected-errors.ts";
-import { FileVolume } from "../../../drivers/volumes/file-volume.ts";
-import { hasDraftMarker, removeDraftMarker, setDraftMarker } from "../../../drivers/pools/draft-marker.ts";
-import type { CopyOptions } from "../../../drivers/snapshots/volume-snapshots.ts";
-import type { VolumeStore } from "../../../drivers/volumes/volume-store.ts";
+import { FileVolume } from "../../../drivers/disks/volumes/file-volume.ts";
+import { hasDraftMarker, removeDraftMarker, setDraftMarker } from "../../../drivers/disks/pools/draft-marker.ts";
+import type { CopyOptions } from "../../../drivers/disks/snapshots/volume-snapshots.ts";
+import type { VolumeStore } from "../../../drivers/disks/volumes/volume-store.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
 export type CephMoveOptions = Pick<ExecutorOptions, "self" | "runs" | "state" | "requests" | "cephVolumes" | "log">;

@@ -22,7 +22,7 @@ import { removeFormerServers, type ImageServerOptions } from "../../../drivers/c
 import { RbdImage } from "../../../drivers/ceph/rbd-image.ts";
 import { RbdVolume } from "../../../drivers/ceph/rbd-volume.ts";
 import type { RunDir } from "../../../drivers/driver.ts";
-import type { VolumeStore } from "../../../drivers/volumes/volume-store.ts";
+import type { VolumeStore } from "../../../drivers/disks/volumes/volume-store.ts";
 import { monotonicClock, wallClock } from "../../host/clocks.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { Requests } from "../../requests/requests.ts";

@@ -32,7 +32,7 @@ import type { ReplicatedState } from "../../../core/state-machine/state/state.ts
 import { isMember } from "../../../core/raft/configuration.ts";
 import { committedConfiguration } from "../../../core/raft/state.ts";
 import { syncDirectory } from "../../../base/os/own-directory.ts";
-import { inspectVolume } from "../../../drivers/volumes/volume-integrity.ts";
+import { inspectVolume } from "../../../drivers/disks/volumes/volume-integrity.ts";
 import { type Brought, type BroughtVm, writeBrought } from "../../host/brought-file.ts";
 import type { DaemonConfig } from "../../host/config.ts";
 import type { Ports } from "../../host/daemon-ports.ts";
@@ -41,7 +41,7 @@ import type { RunDirectories } from "../../host/run-directories.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import type { LocalImages } from "../local-images.ts";
 import { isMismatchOf } from "../replicas/local-stamps.ts";
-import { renameToFreeName } from "../../../drivers/permits/destructive-calls.ts";
+import { renameToFreeName } from "../../../drivers/disks/permits/destructive-calls.ts";
 
 export interface BroughtParts extends Ports<"self" | "groupMember" | "requests" | "log"> {
   readonly config: Pick<DaemonConfig, "dataDir" | "name">;

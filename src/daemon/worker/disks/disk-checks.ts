@@ -19,14 +19,19 @@ import type { StampOccasion } from "../../../core/loops/own-stamps.ts";
 import { Stamps } from "../../../core/loops/stamps.ts";
 import { type Task, wait } from "../../../core/loops/task.ts";
 import { fallBack, ignore } from "../../../base/os/expected-errors.ts";
-import { isWrittenSinceMarker, removeEqualMarker } from "../../../drivers/replicas/equal-marker.ts";
+import { isWrittenSinceMarker, removeEqualMarker } from "../../../drivers/disks/copies/equal-marker.ts";
 import { ifTpmIsUnshared } from "../../../drivers/qemu/tpm.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import { volumePath } from "../../../drivers/run-directory.ts";
-import { giveUpVolume, keepVolume, separateVolume, setVolumeAside } from "../../../drivers/snapshots/kept-volume.ts";
-import { datedName } from "../../../drivers/snapshots/snapshot-description.ts";
-import { volumeOf } from "../../../drivers/volumes/volume-choice.ts";
-import { hadVolume, requireVolume } from "../../../drivers/volumes/volume-file.ts";
+import {
+  giveUpVolume,
+  keepVolume,
+  separateVolume,
+  setVolumeAside,
+} from "../../../drivers/disks/snapshots/kept-volume.ts";
+import { datedName } from "../../../drivers/disks/snapshots/snapshot-description.ts";
+import { volumeOf } from "../../../drivers/disks/volumes/volume-choice.ts";
+import { hadVolume, requireVolume } from "../../../drivers/disks/volumes/volume-file.ts";
 import {
   hasSizeRecord,
   inspectVolume,
@@ -34,24 +39,24 @@ import {
   noteSize,
   removeSizeRecord,
   truncation,
-} from "../../../drivers/volumes/volume-integrity.ts";
-import type { VolumeStore } from "../../../drivers/volumes/volume-store.ts";
+} from "../../../drivers/disks/volumes/volume-integrity.ts";
+import type { VolumeStore } from "../../../drivers/disks/volumes/volume-store.ts";
 import { tryCall } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import { localStampPorts, type StampOptions } from "../replicas/local-stamps.ts";
 import { type OwnFile, ownFileBy, type OwnFileFinding } from "../../../core/state-machine/model/disks/destruction.ts";
-import { checkLayout, seemsToFit } from "../../../drivers/volumes/layout-file.ts";
+import { checkLayout, seemsToFit } from "../../../drivers/disks/volumes/layout-file.ts";
 import { findMisfit, isOnlyLonger, mayHaveOtherData, type Misfit, settleMisfit } from "./layout-checks.ts";
 import { isMismatch } from "../../../core/state-machine/model/disks/stamp-note.ts";
 import { mismatchDamage } from "../../../core/state-machine/texts/stamp-wording.ts";
-import { unlessStalled, volumeDirectory } from "../../../drivers/volumes/volume-directory.ts";
-import { isFileError } from "../../../drivers/volumes/volume-transfer.ts";
+import { unlessStalled, volumeDirectory } from "../../../drivers/disks/volumes/volume-directory.ts";
+import { isFileError } from "../../../drivers/disks/volumes/volume-transfer.ts";
 import type { DiskPermit } from "../../../drivers/driver.ts";
 import type { FoundCopy, StampFinding } from "../../../core/loops/copy-stamps.ts";
 import { permitFill, requireUnderstood } from "./fill-permit.ts";
 import { passedOverAt } from "../../../core/state-machine/decisions/disks/data-loss.ts";
-import { closeAfterCrash, readNoteIn } from "../../../drivers/replicas/stamp-file.ts";
+import { closeAfterCrash, readNoteIn } from "../../../drivers/disks/copies/stamp-file.ts";
 import { containsData } from "../../../core/state-machine/model/disks/volume-record.ts";
 import { isSameLayout } from "../../../core/state-machine/model/disks/layout-lineage.ts";
 

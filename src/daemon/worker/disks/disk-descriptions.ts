@@ -1,4 +1,4 @@
-/** Keeps the description of each disk in a pool up to date (`drivers/pools/disk-description.ts`). */
+/** Keeps the description of each disk in a pool up to date (`drivers/disks/pools/disk-description.ts`). */
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 
@@ -8,8 +8,8 @@ import type { VmRecord } from "../../../core/state-machine/model/records.ts";
 import { withNextSettings } from "../../../core/state-machine/model/vms/vm-size.ts";
 import { copyKey } from "../../../core/state-machine/model/disks/volume-record.ts";
 import { getVmByUuid, workerName } from "../../../core/state-machine/state/query.ts";
-import { type DiskDescription, writeDescription } from "../../../drivers/pools/disk-description.ts";
-import { linkTarget, poolOf, unlessStalled } from "../../../drivers/volumes/volume-directory.ts";
+import { type DiskDescription, writeDescription } from "../../../drivers/disks/pools/disk-description.ts";
+import { linkTarget, poolOf, unlessStalled } from "../../../drivers/disks/volumes/volume-directory.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "state" | "log">;

@@ -16,7 +16,7 @@ import { isVolumeAtRest } from "../../../core/state-machine/model/disks/volume-r
 import { copyInSync, getVmByUuid, listVms } from "../../../core/state-machine/state/query.ts";
 import { fallBack, ignore, sleep } from "../../../base/os/expected-errors.ts";
 import { volumePath } from "../../../drivers/run-directory.ts";
-import { unlessStalled } from "../../../drivers/volumes/volume-directory.ts";
+import { unlessStalled } from "../../../drivers/disks/volumes/volume-directory.ts";
 import { monotonicClock } from "../../host/clocks.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";

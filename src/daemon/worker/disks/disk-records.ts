@@ -1,4 +1,4 @@
-/** Connects the gate (`drivers/volumes/disk-gate.ts`) to the log, the trace and the other workers. */
+/** Connects the gate (`drivers/disks/volumes/disk-gate.ts`) to the log, the trace and the other workers. */
 
 import type { OwnFileFinding } from "../../../core/state-machine/model/disks/destruction.ts";
 import { hasVolume } from "../../../core/state-machine/model/disks/volume-record.ts";

@@ -5,12 +5,12 @@ import { damageAdvice } from "../../../core/state-machine/decisions/disks/damage
 import type { Damage } from "../../../core/state-machine/model/disks/damage-record.ts";
 import type { VmRecord } from "../../../core/state-machine/model/records.ts";
 import type { ReplicatedState } from "../../../core/state-machine/state/state.ts";
-import { acceptVolume } from "../../../drivers/volumes/volume-integrity.ts";
+import { acceptVolume } from "../../../drivers/disks/volumes/volume-integrity.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
 import { beginReplacement, type ReplacementOptions } from "../backups/volume-replacement.ts";
-import { checkLayout } from "../../../drivers/volumes/layout-file.ts";
-import { separateVolume } from "../../../drivers/snapshots/kept-volume.ts";
+import { checkLayout } from "../../../drivers/disks/volumes/layout-file.ts";
+import { separateVolume } from "../../../drivers/disks/snapshots/kept-volume.ts";
 
 /** Returns a sentence about the data with which the VM starts; "" if its file is intact. */
 export function salvageVolume(

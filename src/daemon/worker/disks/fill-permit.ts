@@ -4,9 +4,14 @@ import { join } from "node:path";
 
 import type { CopyFinding } from "../../../core/state-machine/model/disks/destruction.ts";
 import type { DiskPermit, RunDir } from "../../../drivers/driver.ts";
-import { type ExaminedFile, examineFile, mayHaveData } from "../../../drivers/permits/examined-file.ts";
-import { type CopyExamination, isCurrent, permitDestruction, refusal } from "../../../drivers/volumes/disk-gate.ts";
-import { volumeDirectory, volumeFile } from "../../../drivers/volumes/volume-directory.ts";
+import { type ExaminedFile, examineFile, mayHaveData } from "../../../drivers/disks/permits/examined-file.ts";
+import {
+  type CopyExamination,
+  isCurrent,
+  permitDestruction,
+  refusal,
+} from "../../../drivers/disks/volumes/disk-gate.ts";
+import { volumeDirectory, volumeFile } from "../../../drivers/disks/volumes/volume-directory.ts";
 
 /** The first examination may itself change the file, because it completes an interrupted patch. */
 const attempts = 2;

@@ -22,10 +22,10 @@ import type { Name, NodeId } from "../../../core/state-machine/model/records.ts"
 import { usedMib } from "../../../core/state-machine/model/disks/volume-layout.ts";
 import { copyKey } from "../../../core/state-machine/model/disks/volume-record.ts";
 import { getVmByUuid, workerName } from "../../../core/state-machine/state/query.ts";
-import { exists, takeDisk } from "../../../drivers/pools/disk-takeover.ts";
-import type { MachinePool } from "../../../drivers/pools/machine-pools.ts";
+import { exists, takeDisk } from "../../../drivers/disks/pools/disk-takeover.ts";
+import type { MachinePool } from "../../../drivers/disks/pools/machine-pools.ts";
 import { readJson, writeJson } from "../../../drivers/run-directory.ts";
-import { inspectVolume } from "../../../drivers/volumes/volume-integrity.ts";
+import { inspectVolume } from "../../../drivers/disks/volumes/volume-integrity.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LeftDisk } from "./left-disks.ts";

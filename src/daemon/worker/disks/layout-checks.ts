@@ -11,7 +11,7 @@ import type { VmRecord } from "../../../core/state-machine/model/records.ts";
 import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
 import { enlargedDamage, otherLayoutDamage, paddedDamage } from "../../../core/state-machine/texts/layout-wording.ts";
 import { volumePath } from "../../../drivers/run-directory.ts";
-import { checkLayout, type LayoutCheck } from "../../../drivers/volumes/layout-file.ts";
+import { checkLayout, type LayoutCheck } from "../../../drivers/disks/volumes/layout-file.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 

@@ -4,11 +4,11 @@ import { UserError } from "../../../base/errors.ts";
 import { fitsVm, isDescribed, lastUserOf } from "../../../core/state-machine/decisions/disks/left-disks.ts";
 import type { NodeId } from "../../../core/state-machine/model/records.ts";
 import { copyKey } from "../../../core/state-machine/model/disks/volume-record.ts";
-import { takeDisk } from "../../../drivers/pools/disk-takeover.ts";
-import type { MachinePool } from "../../../drivers/pools/machine-pools.ts";
-import { type NodeDirectory, type StoredDisk, userOfDirectory } from "../../../drivers/pools/node-directories.ts";
+import { takeDisk } from "../../../drivers/disks/pools/disk-takeover.ts";
+import type { MachinePool } from "../../../drivers/disks/pools/machine-pools.ts";
+import { type NodeDirectory, type StoredDisk, userOfDirectory } from "../../../drivers/disks/pools/node-directories.ts";
 import { uuidOf } from "../../../drivers/run-directory.ts";
-import { linkTarget } from "../../../drivers/volumes/volume-directory.ts";
+import { linkTarget } from "../../../drivers/disks/volumes/volume-directory.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 
 type Options = Pick<ExecutorOptions, "self" | "runs" | "pools" | "state">;

@@ -21,11 +21,11 @@ import { copyKey } from "../../../core/state-machine/model/disks/volume-record.t
 import { getVmByUuid } from "../../../core/state-machine/state/query.ts";
 import { listCephPools } from "../../../core/state-machine/state/ceph-volumes.ts";
 import { fallBack, isError } from "../../../base/os/expected-errors.ts";
-import type { AddedPool, MachinePool, NewPool } from "../../../drivers/pools/machine-pools.ts";
-import { type PoolSpace, spaceAt } from "../../../drivers/pools/pool-directory.ts";
+import type { AddedPool, MachinePool, NewPool } from "../../../drivers/disks/pools/machine-pools.ts";
+import { type PoolSpace, spaceAt } from "../../../drivers/disks/pools/pool-directory.ts";
 import { uuidOf } from "../../../drivers/run-directory.ts";
 import { isUuid } from "../../../drivers/vm-name.ts";
-import { poolOf } from "../../../drivers/volumes/volume-directory.ts";
+import { poolOf } from "../../../drivers/disks/volumes/volume-directory.ts";
 import { monotonicClock } from "../../host/clocks.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
 import type { DiskChecks } from "./disk-checks.ts";

@@ -12,9 +12,9 @@ import type { Name, VmRecord } from "../../../core/state-machine/model/records.t
 import { hasVolume, isVolumeAtRest } from "../../../core/state-machine/model/disks/volume-record.ts";
 import { getVmByUuid, listVms, replicaOf } from "../../../core/state-machine/state/query.ts";
 import { wantsCephPool } from "../../../core/state-machine/state/ceph-volumes.ts";
-import { endRelocation, isRelocating, relocateVolume } from "../../../drivers/pools/volume-relocation.ts";
-import { CopyServer } from "../../../drivers/qemu/replicas/copy-server.ts";
-import { confirmHome, hasOwnVolume, poolOf } from "../../../drivers/volumes/volume-directory.ts";
+import { endRelocation, isRelocating, relocateVolume } from "../../../drivers/disks/pools/volume-relocation.ts";
+import { CopyServer } from "../../../drivers/qemu/links/copy-server.ts";
+import { confirmHome, hasOwnVolume, poolOf } from "../../../drivers/disks/volumes/volume-directory.ts";
 import { monotonicClock } from "../../host/clocks.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";

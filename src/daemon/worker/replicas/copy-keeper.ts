@@ -12,7 +12,7 @@
  * that this worker knows as in sync. Each link has a unique name, so a late request cannot affect a later link.
  *
  * A crash during a resync leaves the former replica, the new one, or a committed patch that is completed before the
- * file is used (`drivers/replicas/volume-patch.ts`). The owner then begins another round.
+ * file is used (`drivers/disks/copies/volume-patch.ts`). The owner then begins another round.
  */
 
 import { randomUUID } from "node:crypto";
@@ -26,18 +26,18 @@ import { getVmByUuid, replicaOf } from "../../../core/state-machine/state/query.
 import { logUnexpected } from "../../../base/os/expected-errors.ts";
 import type { LinkCopyRequest, LinkCopyResponse } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
-import { CopyServer } from "../../../drivers/qemu/replicas/copy-server.ts";
+import { CopyServer } from "../../../drivers/qemu/links/copy-server.ts";
 import { volumePath } from "../../../drivers/run-directory.ts";
-import { dropRestingBitmaps } from "../../../drivers/snapshots/dirty-bitmaps.ts";
-import { scrubChunks } from "../../../drivers/replicas/volume-scrub.ts";
+import { dropRestingBitmaps } from "../../../drivers/disks/snapshots/dirty-bitmaps.ts";
+import { scrubChunks } from "../../../drivers/disks/copies/volume-scrub.ts";
 import {
   isFileError,
   listDataAt,
   type ReceiveOptions,
   type SectionRequest,
   unwritable,
-} from "../../../drivers/volumes/volume-transfer.ts";
-import { installVolume } from "../../../drivers/volumes/volume-integrity.ts";
+} from "../../../drivers/disks/volumes/volume-transfer.ts";
+import { installVolume } from "../../../drivers/disks/volumes/volume-integrity.ts";
 import { joinedVm, mayFill, mayReopen } from "../../../core/worker/vms/replica.ts";
 import { streamAndClose } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";

@@ -24,7 +24,7 @@ import { successorReport, successorStamp } from "../../../core/loops/successor-s
 import { ignore } from "../../../base/os/expected-errors.ts";
 import type { Connection } from "../../../transport/client.ts";
 import type { CopyTarget, VmLink } from "../../../drivers/driver.ts";
-import { markEqual } from "../../../drivers/replicas/equal-marker.ts";
+import { markEqual } from "../../../drivers/disks/copies/equal-marker.ts";
 import { volumePath } from "../../../drivers/run-directory.ts";
 import type { StampReport } from "../../../core/state-machine/model/disks/stamp-record.ts";
 import type { CopyFilled, Request } from "../../../core/worker/vms/event.ts";

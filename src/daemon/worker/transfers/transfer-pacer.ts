@@ -6,7 +6,7 @@
 import { isLoopback } from "../../../base/loopback-address.ts";
 import type { NodeId } from "../../../core/state-machine/model/records.ts";
 import { parseAddress } from "../../../transport/address.ts";
-import type { FillPace, JobOrder, JobSlot } from "../../../drivers/replicas/fill-pace.ts";
+import type { FillPace, JobOrder, JobSlot } from "../../../drivers/disks/copies/fill-pace.ts";
 import { type BurstSize, measureBurstSize, unmeasuredBurstSize } from "./burst-size.ts";
 import { SendPath, sleep } from "./send-path.ts";
 import { SendSchedule } from "./send-schedule.ts";

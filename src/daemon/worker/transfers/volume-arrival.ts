@@ -10,7 +10,7 @@ import {
   installArrivedVolume,
   removeArrivingVolume,
   syncArrivingVolume,
-} from "../../../drivers/volumes/volume-file.ts";
+} from "../../../drivers/disks/volumes/volume-file.ts";
 import type { DiskChecks } from "../disks/disk-checks.ts";
 
 /** Data is synced this often, so that little is left to sync while the guest is suspended. */

@@ -8,13 +8,13 @@ import type { VmDiskPiece, VmDiskRequest } from "../../../transport/messages.gen
 import type { Init } from "../../../transport/wire.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import { volumePath } from "../../../drivers/run-directory.ts";
-import { installVolume } from "../../../drivers/volumes/volume-integrity.ts";
+import { installVolume } from "../../../drivers/disks/volumes/volume-integrity.ts";
 import {
   readSection,
   receiveVolume,
   syncVolume,
   type VolumeProgress,
-} from "../../../drivers/volumes/volume-transfer.ts";
+} from "../../../drivers/disks/volumes/volume-transfer.ts";
 import type { VolumeReceived, Request } from "../../../core/worker/vms/event.ts";
 import { asksForSize, type SectionRequest, type VolumePiece } from "../../../base/os/disk-section.ts";
 import { monotonicClock } from "../../host/clocks.ts";

@@ -37,13 +37,13 @@ import {
   settledStamp,
   withWrites,
   writeBitmaps,
-} from "../../snapshots/dirty-bitmaps.ts";
-import { chunkBytes } from "../../volumes/chunk-reader.ts";
+} from "../../disks/snapshots/dirty-bitmaps.ts";
+import { chunkBytes } from "../../disks/volumes/chunk-reader.ts";
 import type { RunDir } from "../../driver.ts";
-import type { PointInTimeView, BitmapTracker, WriteTracking } from "../../snapshots/point-in-time-view.ts";
+import type { PointInTimeView, BitmapTracker, WriteTracking } from "../../disks/snapshots/point-in-time-view.ts";
 import { BitmapExport } from "./bitmap-export.ts";
 import { blockNodes } from "./block-nodes.ts";
-import { bitmapsOf } from "../replicas/changed-blocks.ts";
+import { bitmapsOf } from "../links/changed-blocks.ts";
 import { volumeNode } from "../qemu-arguments.ts";
 import { isQmpError, type Qmp, QmpError } from "../qmp-commands.ts";
 import { bypassNodes } from "./growing-volume.ts";

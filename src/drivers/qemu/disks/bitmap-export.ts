@@ -3,13 +3,13 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 
-import { emptyBits } from "../../snapshots/dirty-bitmaps.ts";
-import { chunkBytes } from "../../volumes/chunk-reader.ts";
+import { emptyBits } from "../../disks/snapshots/dirty-bitmaps.ts";
+import { chunkBytes } from "../../disks/volumes/chunk-reader.ts";
 import { ownPath } from "../../confinement/confined-directory.ts";
 import type { RunDir } from "../../driver.ts";
 import { connectIn } from "../../run-directory.ts";
-import { bitmapsOf } from "../replicas/changed-blocks.ts";
-import { NbdClient } from "../../volumes/nbd-client.ts";
+import { bitmapsOf } from "../links/changed-blocks.ts";
+import { NbdClient } from "../../disks/volumes/nbd-client.ts";
 import { volumeNode } from "../qemu-arguments.ts";
 import { viewSocket } from "./qemu-view.ts";
 import type { Qmp } from "../qmp-commands.ts";

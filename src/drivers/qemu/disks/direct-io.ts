@@ -18,8 +18,8 @@ import { volumeBlockdev } from "../qemu-arguments.ts";
 import { isOnSoftwareRaid } from "./software-raid.ts";
 import { launched, type Rights, withRights } from "../../confinement/confined-command.ts";
 import { confinedUser, grant } from "../../confinement/confined-directory.ts";
-import { inheritedVolume } from "../../volumes/volume-directory.ts";
-import { removeTemporary, forTemporary, openToChange } from "../../permits/destructive-calls.ts";
+import { inheritedVolume } from "../../disks/volumes/volume-directory.ts";
+import { removeTemporary, forTemporary, openToChange } from "../../disks/permits/destructive-calls.ts";
 
 /** Btrfs and ZFS compute checksums of buffers that a guest may change during a direct write. */
 const fileSystems = { ext4: 0xef53, xfs: 0x58465342 };

@@ -13,7 +13,7 @@ import type { RunDir } from "../../driver.ts";
 import type { GuestPause } from "../guest-pause.ts";
 import { usesCephVolume } from "./qemu-admission.ts";
 import { type Qmp, QmpError } from "../qmp-commands.ts";
-import { volumeDirectory } from "../../volumes/volume-directory.ts";
+import { volumeDirectory } from "../../disks/volumes/volume-directory.ts";
 
 const retryMs = { full: 1_000, failed: 10_000 } as const;
 /** The guest is resumed once this much space is free. */

@@ -2,7 +2,7 @@
 
 import type { Volume } from "../../../core/state-machine/model/disks/volume-layout.ts";
 import type { RunDir } from "../../driver.ts";
-import { FileVolume } from "../../volumes/file-volume.ts";
+import { FileVolume } from "../../disks/volumes/file-volume.ts";
 import { volumeName } from "../../run-directory.ts";
 import { blockNodes, usesDirectIo } from "./block-nodes.ts";
 import { growingNode, type GrowingVolume, nextNode } from "./growing-volume.ts";

@@ -32,7 +32,7 @@ import {
 } from "../qemu-arguments.ts";
 import type { Qmp } from "../qmp-commands.ts";
 import type { VmDisk } from "../../../core/state-machine/model/records.ts";
-import type { QemuLink } from "../replicas/qemu-link.ts";
+import type { QemuLink } from "../links/qemu-link.ts";
 import { CephGrowth } from "./ceph-growth.ts";
 import { bypassNodes, growingNode, type GrowingVolume } from "./growing-volume.ts";
 

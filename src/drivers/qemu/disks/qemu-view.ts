@@ -16,17 +16,17 @@ import { setTimeout as delay } from "node:timers/promises";
 import { UserError } from "../../../base/errors.ts";
 import { ignore } from "../../../base/os/expected-errors.ts";
 import { commonHoles, findHoles, type FoundHoles, Holes } from "../../../base/os/holes.ts";
-import { chunkBytes, lengthOf, nextDataBy } from "../../volumes/chunk-reader.ts";
-import { freeAt, sparedBytes } from "../../volumes/volume-transfer.ts";
+import { chunkBytes, lengthOf, nextDataBy } from "../../disks/volumes/chunk-reader.ts";
+import { freeAt, sparedBytes } from "../../disks/volumes/volume-transfer.ts";
 import type { RunDir } from "../../driver.ts";
-import type { PointInTimeView } from "../../snapshots/point-in-time-view.ts";
+import type { PointInTimeView } from "../../disks/snapshots/point-in-time-view.ts";
 import { connectIn, volumeDirectory, volumeName, volumePath } from "../../run-directory.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
-import { NbdClient } from "../../volumes/nbd-client.ts";
+import { NbdClient } from "../../disks/volumes/nbd-client.ts";
 import { volumeNode, frontOf } from "../qemu-arguments.ts";
 import { isQmpError, type Qmp } from "../qmp-commands.ts";
 import { grant, ownPath } from "../../confinement/confined-directory.ts";
-import { removeTemporary, forTemporary, openToChange } from "../../permits/destructive-calls.ts";
+import { removeTemporary, forTemporary, openToChange } from "../../disks/permits/destructive-calls.ts";
 
 /** Names of the block nodes. The volume and the device are on the command line. */
 const nodes = { volume: volumeNode, copies: "held-copies", filter: "held-filter", held: "held" } as const;

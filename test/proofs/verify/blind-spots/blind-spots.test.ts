@@ -20,10 +20,10 @@ const withoutRun: Readonly<Record<string, string>> = {
   ),
   ...Object.fromEntries(
     ["event", "index", "call", "workload", "newName", "workers", "start", "cpus", "memoryMib", "namesPool"].map(
-      (field) => [`ServeCall.${field}`, "only a daemon writes it: see test/system/call-lines.test.ts"],
+      (field) => [`ServeCall.${field}`, "only a daemon writes it: see test/system/traces/call-lines.test.ts"],
     ),
   ),
-  "CloseTrace.event": "only a daemon writes it: see test/system/closed-traces.test.ts",
+  "CloseTrace.event": "only a daemon writes it: see test/system/traces/closed-traces.test.ts",
   ...Object.fromEntries(
     [
       "event",
@@ -40,9 +40,9 @@ const withoutRun: Readonly<Record<string, string>> = {
     ]),
   ),
   "DestroyData.leaves": "simulated hosts have no pools: see ../observations.test.ts",
-  "Header.afterLoss": "only a daemon writes it: see test/system/power-cut.test.ts",
-  "Header.bootId": "only a daemon writes it: see test/system/power-cut.test.ts",
-  "Header.formerBootId": "only a daemon writes it: see test/system/power-cut.test.ts",
+  "Header.afterLoss": "only a daemon writes it: see test/system/machines/power-cut.test.ts",
+  "Header.bootId": "only a daemon writes it: see test/system/machines/power-cut.test.ts",
+  "Header.formerBootId": "only a daemon writes it: see test/system/machines/power-cut.test.ts",
   "Recover.share.locks[].batch": "a shard has locks only if it is lost during a batch; its first state is believed",
   "Recover.share.locks[].slots": "a shard has locks only if it is lost during a batch; its first state is believed",
 };

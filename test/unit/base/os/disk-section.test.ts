@@ -12,8 +12,8 @@ import {
   type SectionRequest,
   type VolumePiece,
 } from "../../../../src/base/os/disk-section.ts";
-import type { ChunkSource } from "../../../../src/drivers/volumes/chunk-reader.ts";
-import { sectionOf } from "../../../../src/drivers/volumes/volume-transfer.ts";
+import type { ChunkSource } from "../../../../src/drivers/disks/volumes/chunk-reader.ts";
+import { sectionOf } from "../../../../src/drivers/disks/volumes/volume-transfer.ts";
 
 const chunks = 1_500;
 /** The value of each chunk that is no hole. A value of 0 is a written chunk of zeros. */

@@ -31,7 +31,7 @@ test.for([
   ["26.0.0", "2029-04-30"],
   ["27.0.0", "2030-04-30"],
 ] as const)("a package with Node.js %s gets a warning after %s", async ([version, end]) => {
-  const { endOfLifeWarning } = await import(new URL("../../../../bin/node-support.js", import.meta.url).href);
+  const { endOfLifeWarning } = await import(new URL("../../../../bin/build/node-support.js", import.meta.url).href);
   const lastDay = new Date(`${end}T12:00Z`);
   expect(endOfLifeWarning(version, lastDay)).toBeNull();
   const warning = endOfLifeWarning(version, new Date(lastDay.getTime() + 86_400_000));

@@ -5,7 +5,7 @@ import { fitToProject, type ProjectFacts, type ProjectWishes } from "../../../..
 import { commandProblem } from "../../../../src/core/state-machine/check-command.ts";
 import { settingsRefusal } from "../../../../src/core/state-machine/decisions/access/project-rights.ts";
 import type { VmSpec } from "../../../../src/core/state-machine/model/records.ts";
-import { StateLog, name, spec } from "../../core/state-machine/machine-log.ts";
+import { StateLog, name, spec } from "../../core/state-machine/state-log.ts";
 
 const facts: ProjectFacts = {
   clusterId: "ours",

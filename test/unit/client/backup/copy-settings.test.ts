@@ -14,7 +14,7 @@ import {
 } from "../../../../src/core/state-machine/model/vms/guest-identity.ts";
 import { newestLevel } from "../../../../src/core/state-machine/model/level.ts";
 import type { VmSpec } from "../../../../src/core/state-machine/model/records.ts";
-import { StateLog, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
+import { StateLog, uuidFor, worker } from "../../core/state-machine/state-log.ts";
 
 const boot = { firmware: "bios", machine: "pc-q35-7.2" };
 const plain = { name: "db", driver: "qemu", cpus: 1, memoryMib: 128, diskMib: 8, image: "default", boot };

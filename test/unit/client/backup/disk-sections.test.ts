@@ -3,7 +3,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { sectionsOf } from "../../../../src/client/backup/disk-sections.ts";
-import { spec } from "../../core/state-machine/machine-log.ts";
+import { spec } from "../../core/state-machine/state-log.ts";
 import { seed } from "../../../seeds.ts";
 
 const pieces = 603;

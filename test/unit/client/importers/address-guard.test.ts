@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { addressGuard, addressRefusal, isOffLimits } from "../../../../src/client/importers/address-guard.ts";
 import { downloadText } from "../../../../src/client/importers/download.ts";
-import { ImageServer } from "../../../system/image-server.ts";
+import { ImageServer } from "../../../system/support/image-server.ts";
 
 const forbidden = { code: "FORBIDDEN" };
 const refusalOf = (host: string, resolved: readonly string[] = []) =>

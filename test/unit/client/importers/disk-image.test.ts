@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 
 import { withRawDisk } from "../../../../src/client/importers/disk-image.ts";
 import { scratchParent } from "../../../../src/client/importers/scratch-directory.ts";
-import { bootDisk, bootIso } from "../../../system/boot-disk.ts";
+import { bootDisk, bootIso } from "../../../system/support/boot-disk.ts";
 import { missingProgram, skipWithout } from "../../../optional-programs.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-disk-image-"));

@@ -12,7 +12,7 @@ import { ovfVm } from "../../../../src/client/importers/ovf-envelope.ts";
 import { proxmoxVm } from "../../../../src/client/importers/proxmox-conf.ts";
 import { readXml } from "../../../../src/client/importers/xml-file.ts";
 import { skipWithout } from "../../../optional-programs.ts";
-import { bootDisk } from "../../../system/boot-disk.ts";
+import { bootDisk } from "../../../system/support/boot-disk.ts";
 import { seed } from "../../../seeds.ts";
 
 const mib = 2 ** 20;

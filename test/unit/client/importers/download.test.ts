@@ -7,7 +7,7 @@ import { parseUrl } from "../../../../src/client/values/url.ts";
 import { Progress } from "../../../../src/cli/terminal/progress.ts";
 import { downloadFile, downloadText } from "../../../../src/client/importers/download.ts";
 import { proxyFor } from "../../../../src/base/os/proxy-choice.ts";
-import { ImageServer } from "../../../system/image-server.ts";
+import { ImageServer } from "../../../system/support/image-server.ts";
 import { sampleBytes } from "../../../seeds.ts";
 
 let directory: string;

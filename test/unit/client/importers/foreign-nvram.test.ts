@@ -10,10 +10,10 @@ import { latestTpmRecord, nvramOffsets, tpmBytes, variablesBytes } from "../../.
 import { readForeignVm } from "../../../../src/client/importers/foreign-description.ts";
 import { withForeign } from "../../../../src/client/importers/foreign-import.ts";
 import type { Mapped } from "../../../../src/client/importers/foreign-spec.ts";
-import { fileDevice } from "../../../../src/drivers/volumes/block-device.ts";
-import { firmwareFiles, prepareVariables } from "../../../../src/drivers/volumes/uefi-variables.ts";
+import { fileDevice } from "../../../../src/drivers/disks/volumes/block-device.ts";
+import { firmwareFiles, prepareVariables } from "../../../../src/drivers/disks/volumes/uefi-variables.ts";
 import { skipWithout } from "../../../optional-programs.ts";
-import { bootDisk } from "../../../system/boot-disk.ts";
+import { bootDisk } from "../../../system/support/boot-disk.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-foreign-nvram-"));
 afterAll(() => rmSync(scratch, { recursive: true }));

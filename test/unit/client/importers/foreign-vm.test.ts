@@ -15,7 +15,7 @@ import {
 import { specFrom } from "../../../../src/client/importers/foreign-spec.ts";
 import { type ForeignVm, nameFrom } from "../../../../src/client/importers/foreign-vm.ts";
 import { proxmoxVm, sectionsIn } from "../../../../src/client/importers/proxmox-conf.ts";
-import { bootDisk } from "../../../system/boot-disk.ts";
+import { bootDisk } from "../../../system/support/boot-disk.ts";
 import { blixard } from "../../cli/captured.ts";
 import { skipWithout } from "../../../optional-programs.ts";
 

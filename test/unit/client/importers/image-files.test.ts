@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { afterAll, expect, test } from "vitest";
 import { checkImageFiles } from "../../../../src/client/importers/image-files.ts";
-import { kernelOf } from "../../../system/kernel-file.ts";
+import { kernelOf } from "../../../system/support/kernel-file.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-image-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));

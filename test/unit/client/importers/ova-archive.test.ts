@@ -21,7 +21,7 @@ import { withDescribedVm, withForeign } from "../../../../src/client/importers/f
 import { withScratch } from "../../../../src/client/importers/scratch-directory.ts";
 import { skipWithout } from "../../../optional-programs.ts";
 import { sampleBytes } from "../../../seeds.ts";
-import { bootDisk } from "../../../system/boot-disk.ts";
+import { bootDisk } from "../../../system/support/boot-disk.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-ova-"));
 afterAll(() => rmSync(scratch, { recursive: true }));

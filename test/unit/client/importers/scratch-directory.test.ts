@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 
 import { withRawDisk } from "../../../../src/client/importers/disk-image.ts";
 import { requireSpace } from "../../../../src/web/server/uploads.ts";
-import { bootDisk } from "../../../system/boot-disk.ts";
+import { bootDisk } from "../../../system/support/boot-disk.ts";
 
 let root: string;
 

@@ -13,7 +13,7 @@ import { ForeignNames } from "../../../../src/daemon/services/projects/foreign-n
 import { providerErrorOf } from "../../../../src/cli/provider/provider.ts";
 import { adviceAbout, connectClient } from "../../../../src/transport/client.ts";
 import { errorOf as errorOfPage } from "../../../../src/web/server/actions.ts";
-import { freeAddress } from "../../../system/free-port.ts";
+import { freeAddress } from "../../../system/support/free-port.ts";
 import { root } from "../../cli/captured.ts";
 import { errorOf, handlersOf, startServer } from "../../transport/loopback.ts";
 

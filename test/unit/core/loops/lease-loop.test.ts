@@ -8,7 +8,7 @@ import { timers } from "../../../../src/daemon/host/timers.ts";
 import { Requests } from "../../../../src/daemon/requests/requests.ts";
 import { LeaseLoop } from "../../../../src/core/loops/lease-loop.ts";
 import type { GroupMember } from "../../../../src/core/member/group-member.ts";
-import { StateLog, worker } from "../state-machine/machine-log.ts";
+import { StateLog, worker } from "../state-machine/state-log.ts";
 
 const { lease: terms, failover } = parseConfig({ name: "a", listen: "127.0.0.1:0", dataDir: "a" });
 const granted: Attempt = { kind: "renewed", granted: true };

@@ -7,7 +7,7 @@ import type { Pending, ShellLog } from "../../../../src/core/loops/ports.ts";
 import type { Group, Groups } from "../../../../src/core/loops/shards/local-groups.ts";
 import { ShardKeeping } from "../../../../src/core/loops/shards/shard-keeping.ts";
 import { ShardPlanning } from "../../../../src/core/loops/shards/shard-planning.ts";
-import { StateLog } from "../state-machine/machine-log.ts";
+import { StateLog } from "../state-machine/state-log.ts";
 import { keyIn, put, ShardedLogs } from "../state-machine/sharded-logs.ts";
 
 const ignore = (): void => undefined;

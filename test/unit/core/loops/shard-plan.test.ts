@@ -7,7 +7,7 @@ import type { Configuration } from "../../../../src/core/raft/configuration.ts";
 import { nextConfiguration } from "../../../../src/core/raft/next-configuration.ts";
 import { nextMemberStep } from "../../../../src/core/loops/member-step.ts";
 import { nextShardCommand } from "../../../../src/core/loops/shard-plan.ts";
-import { create, StateLog, worker } from "../state-machine/machine-log.ts";
+import { create, StateLog, worker } from "../state-machine/state-log.ts";
 
 const member = (id: string) => ({ id, name: id, address: `${id}:1` });
 const ids = (text: string): readonly string[] => (text === "" ? [] : text.split(" "));

@@ -9,7 +9,7 @@ import { BackupLoop, type BackupPorts } from "../../../../src/core/loops/backup-
 import { BootReport } from "../../../../src/core/loops/boot-report.ts";
 import { DepartureLoop } from "../../../../src/core/loops/departure-loop.ts";
 import { drainTimeMs, ShutdownDrain } from "../../../../src/core/loops/shutdown-drain.ts";
-import { name } from "../state-machine/machine-log.ts";
+import { name } from "../state-machine/state-log.ts";
 import { DrainedCluster } from "../worker/drained-cluster.ts";
 
 let cluster: DrainedCluster;

@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { promiseOf } from "../../../../src/daemon/host/task-promise.ts";
 import { stayWhileNeeded } from "../../../../src/core/loops/shutdown-stay.ts";
-import { name } from "../state-machine/machine-log.ts";
+import { name } from "../state-machine/state-log.ts";
 import { DrainedCluster } from "../worker/drained-cluster.ts";
 
 /** `ending`: the machine shuts down, and the guest db has not ended. `slow`: it is connected, and does not answer. */

@@ -5,7 +5,7 @@ import { newestLevel } from "../../../../src/core/state-machine/model/level.ts";
 import { kvGet } from "../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../src/core/state-machine/state/state.ts";
 import { defaultRaftOptions } from "../../../../src/core/raft/state.ts";
-import { create, worker } from "../state-machine/machine-log.ts";
+import { create, worker } from "../state-machine/state-log.ts";
 import { entry, group, member } from "../raft/member.ts";
 import { OneNode } from "./one-node.ts";
 

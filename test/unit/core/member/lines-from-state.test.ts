@@ -21,7 +21,7 @@ import { ShardLines } from "../../../../src/core/member/shard-lines.ts";
 import { isVmCommand } from "../../../../src/core/member/traced.ts";
 import type { Line } from "../../../conformance/sample-files.ts";
 import { GroupLogs, keyIn, put } from "../state-machine/group-logs.ts";
-import { create, worker } from "../state-machine/machine-log.ts";
+import { create, worker } from "../state-machine/state-log.ts";
 import { addPool, reportedPool } from "../state-machine/decisions/ceph-cluster.ts";
 import { configurationEntry, entry, group, member, TestMember, voters } from "../raft/member.ts";
 import { OneNode } from "./one-node.ts";

@@ -8,7 +8,7 @@ import { digest } from "../../../../src/core/state-machine/state/state.ts";
 import { recoveryStateOf } from "../../../../src/core/member/recovery-state.ts";
 import type { TraceLine } from "../../../../src/trace/event.ts";
 import { verifyLines } from "../../../../src/checker/verify/check.ts";
-import { create, worker } from "../state-machine/machine-log.ts";
+import { create, worker } from "../state-machine/state-log.ts";
 import { group, member } from "../raft/member.ts";
 import { LoneNode } from "./lone-node.ts";
 

@@ -8,7 +8,7 @@ import { quote } from "../../../../src/core/state-machine/tables/kv-row.ts";
 import { isName, parseName } from "../../../../src/core/state-machine/model/names.ts";
 import { SortedKeys } from "../../../../src/core/state-machine/tables/sorted-keys.ts";
 import { digest, emptyState, stateFromRows } from "../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, worker } from "./machine-log.ts";
+import { create, StateLog, worker } from "./state-log.ts";
 
 const envelope: Envelope = {
   client: "c",

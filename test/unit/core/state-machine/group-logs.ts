@@ -9,7 +9,7 @@ import type { ShardFound } from "../../../../src/core/state-machine/model/kv/sha
 import { foundingRows, shareOfChild } from "../../../../src/core/state-machine/shard-rows.ts";
 import { getShard, layoutOf, partsOf } from "../../../../src/core/state-machine/state/shards.ts";
 import { rowsOf, stateFromRows, type ReplicatedState } from "../../../../src/core/state-machine/state/state.ts";
-import { StateLog } from "./machine-log.ts";
+import { StateLog } from "./state-log.ts";
 
 /** Returns a key that is in this shard when there are `count`. */
 export const keyIn = (shard: number, count: number, name = "k"): string =>

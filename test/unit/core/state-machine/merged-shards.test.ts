@@ -15,7 +15,7 @@ import { layoutOf, shareOf } from "../../../../src/core/state-machine/state/shar
 import { digest, rowsOf, stateFromRows } from "../../../../src/core/state-machine/state/state.ts";
 import { recoveryGap } from "../../../../src/core/member/recovery-state.ts";
 import { GroupLogs, keyIn, keysOf, put, snapshotOf, stepTo } from "./group-logs.ts";
-import { StateLog } from "./machine-log.ts";
+import { StateLog } from "./state-log.ts";
 
 const a = keyIn(1, 2);
 const b = keyIn(2, 2);

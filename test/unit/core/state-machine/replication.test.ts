@@ -7,7 +7,7 @@ import { requiredAction, requiredActions } from "../../../../src/core/state-mach
 import { listReservations, listVms, listWorkers } from "../../../../src/core/state-machine/state/query.ts";
 import type { DriverName, PlacementPolicy, VmExit } from "../../../../src/core/state-machine/model/records.ts";
 import { digest, rowsOf, type ReplicatedState } from "../../../../src/core/state-machine/state/state.ts";
-import { StateLog, name, spec } from "./machine-log.ts";
+import { StateLog, name, spec } from "./state-log.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const node = fc.constantFrom(...nodes);

@@ -6,7 +6,7 @@ import type { ShardFound, ShardParted, ShareRecord } from "../../../../src/core/
 import { foundingRows, shareOfChild } from "../../../../src/core/state-machine/shard-rows.ts";
 import { getShard } from "../../../../src/core/state-machine/state/shards.ts";
 import { stateFromRows } from "../../../../src/core/state-machine/state/state.ts";
-import { StateLog } from "./machine-log.ts";
+import { StateLog } from "./state-log.ts";
 
 export const put = (key: string, value = "1"): KvOperation => ({ kind: "kv-put", key, value });
 

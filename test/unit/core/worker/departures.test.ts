@@ -9,7 +9,7 @@ import type { Guest } from "../../../../src/core/state-machine/decisions/migrati
 import type { VmRecord } from "../../../../src/core/state-machine/model/records.ts";
 import { digest } from "../../../../src/core/state-machine/state/state.ts";
 import { Departures } from "../../../../src/core/worker/departures.ts";
-import { StateLog, name } from "../state-machine/machine-log.ts";
+import { StateLog, name } from "../state-machine/state-log.ts";
 import { DrainedCluster, planned } from "./drained-cluster.ts";
 
 let cluster: DrainedCluster;

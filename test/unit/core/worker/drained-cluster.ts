@@ -6,7 +6,7 @@ import type { Command } from "../../../../src/core/state-machine/model/commands.
 import { newestLevel } from "../../../../src/core/state-machine/model/level.ts";
 import type { VmRecord } from "../../../../src/core/state-machine/model/records.ts";
 import { eventsAfter } from "../../../../src/core/state-machine/state/events.ts";
-import { create, StateLog, name, report, worker } from "../state-machine/machine-log.ts";
+import { create, StateLog, name, report, worker } from "../state-machine/state-log.ts";
 
 export class DrainedCluster {
   readonly log: StateLog;

@@ -3,7 +3,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../src/core/state-machine/model/commands.ts";
 import type { VmSpec } from "../../../../src/core/state-machine/model/records.ts";
 import { networkPlans } from "../../../../src/core/worker/networks.ts";
-import { create, StateLog, name, report, worker } from "../state-machine/machine-log.ts";
+import { create, StateLog, name, report, worker } from "../state-machine/state-log.ts";
 
 let log: StateLog;
 const publish = [{ protocol: "tcp", address: "0.0.0.0", port: 8_080, guestPort: 80 }] as const;

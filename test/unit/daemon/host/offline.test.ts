@@ -10,7 +10,7 @@ import type { BackupHead } from "../../../../src/daemon/services/backups/backup-
 import { bestOf, readEvidence, recoverIn, restoreIn, type Evidence } from "../../../../src/daemon/host/offline.ts";
 import { openSqliteStorage } from "../../../../src/log-store/sqlite.ts";
 import { verifyTraces } from "../../../../src/checker/verify/check.ts";
-import { StateLog, create, worker } from "../../core/state-machine/machine-log.ts";
+import { StateLog, create, worker } from "../../core/state-machine/state-log.ts";
 
 const specDirectory = fileURLToPath(new URL("../../../../spec", import.meta.url));
 

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { makeLog } from "../../../../src/daemon/host/log.ts";
 import { TraceCheck } from "../../../../src/daemon/host/trace-check.ts";
-import { eventually } from "../../../system/eventually.ts";
+import { eventually } from "../../../system/support/eventually.ts";
 
 /** Starts a check whose process prints these lines and ends with `exit`. */
 function checkThatPrints(lines: readonly object[], exit: number): TraceCheck {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkCandidates, checkerAction } from "../../../../src/daemon/membership/checker-choice.ts";
+import { checkCandidates, checkerAction } from "../../../../src/daemon/traces/checker-choice.ts";
 import type { Member } from "../../../../src/core/raft/configuration.ts";
 
 const members = (ids: string): readonly Member[] => [...ids].map((id) => ({ id, name: id, address: "" }));

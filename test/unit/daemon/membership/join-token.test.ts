@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { newToken, useOfToken } from "../../../../src/daemon/membership/join-token.ts";
 import { pinOf } from "../../../../src/transport/access/invitation.ts";
-import { StateLog } from "../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../core/state-machine/state-log.ts";
 
 const joiner = { id: "n2", name: "two", address: "two:1" };
 const pin = "ab".repeat(32);

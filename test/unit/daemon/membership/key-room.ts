@@ -20,7 +20,7 @@ import {
 import { isIssuedBy } from "../../../../src/transport/tls/certificate.ts";
 import { NodeKeys } from "../../../../src/transport/tls/node-keys.ts";
 import { unseal } from "../../../../src/transport/tls/sealed-key.ts";
-import { StateLog } from "../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../core/state-machine/state-log.ts";
 import { X509Certificate } from "node:crypto";
 
 /** A turn takes a millisecond. */

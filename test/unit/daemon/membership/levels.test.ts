@@ -16,7 +16,7 @@ import type { RaftMessage } from "../../../../src/core/raft/message.ts";
 import { levelIn } from "../../../../src/core/member/entry-level.ts";
 import { obstacleTo } from "../../../../src/core/member/raise-rules.ts";
 import type { ProgramLevels } from "../../../../src/transport/messages.generated.ts";
-import { StateLog } from "../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../core/state-machine/state-log.ts";
 import { TestMember, logOf, voters } from "../../core/raft/member.ts";
 import { LoneNode } from "../../core/member/lone-node.ts";
 

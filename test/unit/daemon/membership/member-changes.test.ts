@@ -9,7 +9,7 @@ import { RunningDaemon } from "../../../../src/daemon/running-daemon.ts";
 import type { Configuration, Member, ConfigurationChange } from "../../../../src/core/raft/configuration.ts";
 import { nextConfiguration } from "../../../../src/core/raft/next-configuration.ts";
 import type { GroupMember } from "../../../../src/core/member/group-member.ts";
-import { StateLog, create, worker } from "../../core/state-machine/machine-log.ts";
+import { StateLog, create, worker } from "../../core/state-machine/state-log.ts";
 
 const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
 const before: Configuration = { voters: ["a", "b", "c"].map(member), learners: ["d", "e"].map(member) };

@@ -8,7 +8,7 @@ import { surveyTroubles, type TroubleParts } from "../../../../src/daemon/servic
 import { MemberReports, type ReportParts } from "../../../../src/daemon/membership/member-reports.ts";
 import { messageOf } from "../../../../src/monitoring/notify/message.ts";
 import { IncidentWatch } from "../../../../src/core/worker/duties/incident-watch.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../core/state-machine/state-log.ts";
 
 const ids = ["n1", "n2", "n3"];
 const hourMs = 3_600_000;

@@ -11,7 +11,7 @@ import { VoterKeeping } from "../../../../src/daemon/membership/voter-keeping.ts
 import { replacedAfterMs } from "../../../../src/core/loops/voter-plan.ts";
 import type { Configuration, Member, ConfigurationChange } from "../../../../src/core/raft/configuration.ts";
 import { nextConfiguration } from "../../../../src/core/raft/next-configuration.ts";
-import { StateLog } from "../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../core/state-machine/state-log.ts";
 
 const member = (id: string): Member => ({ id, name: id, address: `${id}:1` });
 

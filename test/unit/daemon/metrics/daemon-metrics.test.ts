@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { type MetricRow, table } from "../../../../src/monitoring/metrics/table.ts";
 import { type Daemon, startDaemon } from "../../../../src/daemon/daemon.ts";
 import { blixard } from "../../cli/captured.ts";
-import { removeWithProcesses } from "../../../system/own-processes.ts";
+import { removeWithProcesses } from "../../../system/support/own-processes.ts";
 
 let root = "";
 let daemon: Daemon;

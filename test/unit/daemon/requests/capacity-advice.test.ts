@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { capacityAdvice } from "../../../../src/daemon/requests/capacity-advice.ts";
 import { FailoverCluster, type Options, replicated } from "../../core/state-machine/decisions/failover-cluster.ts";
-import { create } from "../../core/state-machine/machine-log.ts";
+import { create } from "../../core/state-machine/state-log.ts";
 
 test.each<[string, Options, RegExp]>([
   ["memory", { memoryMib: 999 }, /Ask for less/],

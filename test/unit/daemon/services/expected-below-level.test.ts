@@ -5,7 +5,7 @@ import type { Envelope } from "../../../../src/core/state-machine/model/commands
 import { expectationLevel } from "../../../../src/core/state-machine/model/expectation.ts";
 import { executeAsked, type ServiceParts } from "../../../../src/daemon/services/service-parts.ts";
 import { local } from "../../../../src/transport/access/caller.ts";
-import { StateLog, name } from "../../core/state-machine/machine-log.ts";
+import { StateLog, name } from "../../core/state-machine/state-log.ts";
 
 test("a creation does not replace, and its repetition gets the first answer", async () => {
   const log = StateLog.started(expectationLevel - 1);

@@ -3,7 +3,7 @@ import { networkFields, parseNic } from "../../../../src/client/settings/network
 import { vmSpecOf } from "../../../../src/daemon/services/vms/requested-spec.ts";
 import { readVmCreateRequest, writeVmCreateRequest } from "../../../../src/transport/messages.generated.ts";
 import { decode, encode } from "../../../../src/transport/wire.ts";
-import { create, name } from "../../core/state-machine/machine-log.ts";
+import { create, name } from "../../core/state-machine/state-log.ts";
 import { Scenario } from "../../core/worker/vms/scenario.ts";
 
 function specWith(network: string, run = new Scenario()) {

@@ -5,7 +5,7 @@ import { volumeLevel } from "../../../../src/core/state-machine/model/level.ts";
 import { getVm } from "../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../src/core/state-machine/state/state.ts";
 import { vmView } from "../../../../src/daemon/services/views.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../core/state-machine/state-log.ts";
 
 let log: StateLog;
 

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { openRunDirectories } from "../../../../src/daemon/host/run-directories.ts";
 import { VmShutdown } from "../../../../src/daemon/worker/vm-shutdown.ts";
 import { getVm } from "../../../../src/core/state-machine/state/query.ts";
-import { create, name } from "../../core/state-machine/machine-log.ts";
+import { create, name } from "../../core/state-machine/state-log.ts";
 import { jobWorker } from "./job-worker.ts";
 import { Scenario } from "../../core/worker/vms/scenario.ts";
 

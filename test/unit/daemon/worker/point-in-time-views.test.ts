@@ -10,8 +10,8 @@ import { openRunDirectories } from "../../../../src/daemon/host/run-directories.
 import { freeDeletedDisks } from "../../../../src/daemon/worker/disks/deleted-disks.ts";
 import { PointInTimeViews } from "../../../../src/daemon/worker/backups/point-in-time-views.ts";
 import { Snapshots } from "../../../../src/daemon/worker/backups/snapshots.ts";
-import { FileVolume } from "../../../../src/drivers/volumes/file-volume.ts";
-import { type PointInTimeView, openOfflineView } from "../../../../src/drivers/snapshots/point-in-time-view.ts";
+import { FileVolume } from "../../../../src/drivers/disks/volumes/file-volume.ts";
+import { type PointInTimeView, openOfflineView } from "../../../../src/drivers/disks/snapshots/point-in-time-view.ts";
 import { FileGrowth } from "../../../../src/drivers/qemu/disks/file-growth.ts";
 import { Qmp } from "../../../../src/drivers/qemu/qmp-commands.ts";
 import { skipWithout } from "../../../optional-programs.ts";

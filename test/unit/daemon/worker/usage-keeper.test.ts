@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { type KeeperParts, UsageKeeper, usageEveryMs } from "../../../../src/daemon/worker/usage-keeper.ts";
 import { TimeSeries } from "../../../../src/monitoring/usage/time-series.ts";
-import { StateLog, worker } from "../../core/state-machine/machine-log.ts";
+import { StateLog, worker } from "../../core/state-machine/state-log.ts";
 
 const uuid = "00000000-0000-4000-8000-000000000001";
 

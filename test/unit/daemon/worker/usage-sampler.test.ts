@@ -3,7 +3,7 @@ import { getVmByUuid } from "../../../../src/core/state-machine/state/query.ts";
 import { guestsInRound, UsageSampler } from "../../../../src/daemon/worker/usage-sampler.ts";
 import { TimeSeriesFiles } from "../../../../src/monitoring/usage/time-series-files.ts";
 import type { VmHandle } from "../../../../src/drivers/driver.ts";
-import { create, StateLog, uuidFor, worker } from "../../core/state-machine/machine-log.ts";
+import { create, StateLog, uuidFor, worker } from "../../core/state-machine/state-log.ts";
 
 test("many guests take turns at reporting their traffic, and no curve has a gap meanwhile", async () => {
   let timeMs = 0;

@@ -1,4 +1,4 @@
-/** The runner and the probe, where no Ceph is needed. `test/system/ceph-pools.test.ts` has a real one. */
+/** The runner and the probe, where no Ceph is needed. `test/system/ceph/ceph-pools.test.ts` has a real one. */
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -7,7 +7,7 @@ import { lackingDisks } from "../../../../src/core/state-machine/model/disks/sna
 import { disksOf, rangesOf, withNvramBehind } from "../../../../src/core/state-machine/model/disks/volume-layout.ts";
 import { Chance } from "../../../../src/sim/world/chance.ts";
 import { segmentsOf } from "../../../../src/drivers/ceph/content-plan.ts";
-import type { VolumeStore } from "../../../../src/drivers/volumes/volume-store.ts";
+import type { VolumeStore } from "../../../../src/drivers/disks/volumes/volume-store.ts";
 import { newFileVolume } from "../../../conformance/vm/volume-contract.ts";
 import * as steps from "../../../conformance/vm/volume-steps.ts";
 

@@ -7,7 +7,7 @@ import { afterEach, expect, test } from "vitest";
 import type { HealthProbe, VmSpec } from "../../../../src/core/state-machine/model/records.ts";
 import type { GuestOutput, VmHandle, VmStatus } from "../../../../src/drivers/driver.ts";
 import { probeOf } from "../../../../src/drivers/guests/health-probe.ts";
-import { spec } from "../../core/state-machine/machine-log.ts";
+import { spec } from "../../core/state-machine/state-log.ts";
 
 const undo: (() => void)[] = [];
 afterEach(() => undo.splice(0).forEach((step) => step()));

@@ -6,7 +6,7 @@ import { afterAll, expect, test } from "vitest";
 
 import { ImageStore } from "../../../../src/drivers/images/image-store.ts";
 import { provideDisk } from "../../../../src/drivers/images/spare-disk.ts";
-import { eventually } from "../../../system/eventually.ts";
+import { eventually } from "../../../system/support/eventually.ts";
 
 const images = mkdtempSync(join(tmpdir(), "blixard-spare-"));
 afterAll(() => rmSync(images, { recursive: true }));

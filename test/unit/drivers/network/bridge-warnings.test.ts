@@ -1,4 +1,4 @@
-/** `test/system/bridge.test.ts` has STP on a real bridge. Many kernels for tests cannot filter VLANs. */
+/** `test/system/networks/bridge.test.ts` has STP on a real bridge. Many kernels for tests cannot filter VLANs. */
 
 import { expect, test } from "vitest";
 import { type Bridges, bridgeWarnings } from "../../../../src/drivers/network/bridge-warnings.ts";

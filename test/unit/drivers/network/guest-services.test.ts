@@ -11,7 +11,7 @@ import { questionOf } from "../../../../src/drivers/network/dns.ts";
 import { GuestServices } from "../../../../src/drivers/network/guest-services.ts";
 import type { OpenSockets } from "../../../../src/drivers/network/machine-sockets.ts";
 import { framed, NameForwarder, onMessages } from "../../../../src/drivers/network/name-forwarder.ts";
-import { freeAddress } from "../../../system/free-port.ts";
+import { freeAddress } from "../../../system/support/free-port.ts";
 
 const web = "10.100.0.3";
 const lone = "10.100.0.4";

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { isWorkerQemu } from "../../../../src/core/state-machine/model/vms/qemu-record.ts";
 import { describeQemu } from "../../../../src/drivers/qemu/qemu-description.ts";
 import { qemuDescriber } from "../../../../src/drivers/qemu/qemu-driver.ts";
-import { missingForQemu } from "../../../system/qemu-here.ts";
+import { missingForQemu } from "../../../system/support/qemu-here.ts";
 
 const reason = missingForQemu();
 

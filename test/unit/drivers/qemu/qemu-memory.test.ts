@@ -11,7 +11,7 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 
 import { InvariantViolation } from "../../../../src/base/assert.ts";
 import { PauseReasons } from "../../../../src/core/state-machine/model/vms/pause-reasons.ts";
-import type { PointInTimeView } from "../../../../src/drivers/snapshots/point-in-time-view.ts";
+import type { PointInTimeView } from "../../../../src/drivers/disks/snapshots/point-in-time-view.ts";
 import { QemuMemory } from "../../../../src/drivers/qemu/qemu-memory.ts";
 import { memorySocket } from "../../../../src/drivers/qemu/qemu-arguments.ts";
 import { Qmp } from "../../../../src/drivers/qemu/qmp-commands.ts";

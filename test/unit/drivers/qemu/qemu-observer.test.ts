@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { PauseReasons } from "../../../../src/core/state-machine/model/vms/pause-reasons.ts";
 import { QemuObserver } from "../../../../src/drivers/qemu/qemu-observer.ts";
 import { Qmp, type QmpAnswer } from "../../../../src/drivers/qemu/qmp-commands.ts";
-import { linkGraphOf } from "../../../../src/drivers/qemu/replicas/link-graph.ts";
+import { linkGraphOf } from "../../../../src/drivers/qemu/links/link-graph.ts";
 
 /** The test decides when QEMU answers, which a real one does not allow. */
 function observed() {

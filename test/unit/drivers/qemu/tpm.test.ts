@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { latestTpmRecord, tpmBytes } from "../../../../src/base/nvram-format.ts";
-import { takeEqualMarker } from "../../../../src/drivers/replicas/equal-marker.ts";
+import { takeEqualMarker } from "../../../../src/drivers/disks/copies/equal-marker.ts";
 import { presentBoot } from "../../../../src/drivers/present-boot.ts";
-import { endLink } from "../../../../src/drivers/qemu/replicas/link-end.ts";
+import { endLink } from "../../../../src/drivers/qemu/links/link-end.ts";
 import { ifTpmIsUnshared } from "../../../../src/drivers/qemu/tpm.ts";
 import { withRecords } from "../../../conformance/vm/disk-records.ts";
 

@@ -15,7 +15,7 @@ import type { Retention } from "../../../../src/monitoring/event-log/retention.t
 import type { Command } from "../../../../src/core/state-machine/model/commands.ts";
 import { eventsAfter, type ShownEvent } from "../../../../src/core/state-machine/state/events.ts";
 import { getVmByUuid } from "../../../../src/core/state-machine/state/query.ts";
-import { StateLog, worker } from "../../core/state-machine/machine-log.ts";
+import { StateLog, worker } from "../../core/state-machine/state-log.ts";
 
 export const keepAll: Retention = { sinceMs: 0, budgetBytes: 2 ** 40 };
 

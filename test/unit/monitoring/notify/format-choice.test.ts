@@ -5,7 +5,7 @@ import { formatWarnings } from "../../../../src/client/monitoring/notify-warning
 import { notifyLevel, targetOptionLevel } from "../../../../src/core/state-machine/model/level.ts";
 import { settingsOf, targetViews } from "../../../../src/daemon/services/monitoring/notify-service.ts";
 import type { SetNotifyTargetRequest } from "../../../../src/transport/messages.generated.ts";
-import { StateLog, name } from "../../core/state-machine/machine-log.ts";
+import { StateLog, name } from "../../core/state-machine/state-log.ts";
 
 const discord = "https://discord.com/api/webhooks/1/a-B_c";
 const teams = "https://a.b.environment.api.powerplatform.com:443/powerautomate/automations/direct/workflows/1?sig=a";

@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { SMTPServer } from "smtp-server";
 import { deliver } from "../../../../src/monitoring/notify/delivery.ts";
 import { testMessage } from "../../../../src/monitoring/notify/message.ts";
-import type { Json } from "../../../system/program.ts";
+import type { Json } from "../../../system/support/program.ts";
 
 const greetings: string[] = [];
 const relay = new SMTPServer({

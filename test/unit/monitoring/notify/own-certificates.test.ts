@@ -13,7 +13,7 @@ import { deliver } from "../../../../src/monitoring/notify/delivery.ts";
 import { testMessage } from "../../../../src/monitoring/notify/message.ts";
 import { parseAuthorities } from "../../../../src/monitoring/notify/target-settings.ts";
 import { skipWithout } from "../../../optional-programs.ts";
-import type { Json } from "../../../system/program.ts";
+import type { Json } from "../../../system/support/program.ts";
 
 /** A connection to this address reaches loopback, although the sender takes it for another machine. */
 const remote = "0.0.0.0";

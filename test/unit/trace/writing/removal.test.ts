@@ -22,7 +22,7 @@ import { lastRemoved } from "../../../../src/trace/writing/removed-files.ts";
 import { findRuns } from "../../../../src/trace/reading/trace-files.ts";
 import { TraceUpkeep, type UpkeepReport } from "../../../../src/trace/writing/upkeep.ts";
 import { openTraceWriter } from "../../../../src/trace/writing/writer.ts";
-import { eventually } from "../../../system/eventually.ts";
+import { eventually } from "../../../system/support/eventually.ts";
 
 let directory: string;
 beforeEach(() => {

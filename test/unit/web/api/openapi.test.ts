@@ -10,7 +10,7 @@ import { apiOf } from "../../../../src/web/api/operations.ts";
 import { readComments } from "../../../../src/web/api/proto-comments.ts";
 import { withheldCalls, withheldValues } from "../../../../src/web/api/withheld.ts";
 import { textOf } from "../../../manual.ts";
-import type { Json } from "../../../system/program.ts";
+import type { Json } from "../../../system/support/program.ts";
 
 const schema = readSchema();
 const api = apiOf(schema);

@@ -3,8 +3,8 @@
  *
  * An admin may delete, replace or roll back any of these files, and also the log. So neither the log nor a file alone
  * proves that data is dispensable. Each step that overwrites, punches or deletes must have one of the grounds below,
- * and the facts for it are read right before the step (`drivers/volumes/disk-gate.ts`). Without a ground, the file
- * becomes a snapshot first, or the step is refused.
+ * and the facts for it are read right before the step (`drivers/disks/volumes/disk-gate.ts`). Without a ground, the
+ * file becomes a snapshot first, or the step is refused.
  */
 
 import { unreachable } from "../../../../base/assert.ts";

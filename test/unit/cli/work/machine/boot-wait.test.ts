@@ -1,4 +1,4 @@
-/** The waits of a daemon at boot. `test/system/servers.test.ts` has them under systemd, with a real mount. */
+/** The waits of a daemon at boot. `test/system/machines/servers.test.ts` has them under systemd, with a real mount. */
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -13,7 +13,7 @@ import { surveyImage } from "../../../../../src/core/loops/ceph/image-survey.ts"
 import { Chance } from "../../../../../src/sim/world/chance.ts";
 import { mebibyte, sized, withDisk, withLarger, withoutDisk } from "../../../../conformance/vm/volume-steps.ts";
 import { big, createDb, db, CephCluster } from "../../state-machine/decisions/ceph-cluster.ts";
-import { StateLog } from "../../state-machine/machine-log.ts";
+import { StateLog } from "../../state-machine/state-log.ts";
 import { atEachStep, CephBench } from "./ceph-bench.ts";
 
 /** The log has `first`. */

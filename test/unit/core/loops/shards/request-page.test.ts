@@ -5,7 +5,7 @@ import { encodeEnvelope } from "../../../../../src/core/state-machine/envelope.t
 import { promiseOf } from "../../../../../src/daemon/host/task-promise.ts";
 import type { Group } from "../../../../../src/core/loops/shards/local-groups.ts";
 import { answerTree } from "../../../../../src/core/loops/shards/tree-questions.ts";
-import { StateLog } from "../../state-machine/machine-log.ts";
+import { StateLog } from "../../state-machine/state-log.ts";
 
 /** Returns the answer of a member that has the entries 71 and 72. */
 function ask(after: number, mayOmit: boolean): Promise<unknown> {

@@ -12,7 +12,7 @@ import type { Group } from "../../../../../src/core/loops/shards/local-groups.ts
 import type { ShardCalls } from "../../../../../src/core/loops/shards/shard-calls.ts";
 import { answerTree, type TreeQuestion } from "../../../../../src/core/loops/shards/tree-questions.ts";
 import { wait } from "../../../../../src/core/loops/task.ts";
-import type { StateLog } from "../../state-machine/machine-log.ts";
+import type { StateLog } from "../../state-machine/state-log.ts";
 import { keyIn, put, ShardedLogs } from "../../state-machine/sharded-logs.ts";
 
 const a = keyIn(1, 1, 1);

@@ -12,7 +12,7 @@ import { applyRecovery } from "../../../../../src/core/state-machine/state/group
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { cephVolumeOf } from "../../../../../src/core/state-machine/state/ceph-volumes.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../state-log.ts";
 
 export const db = name("db");
 export const uuid = uuidFor("db");

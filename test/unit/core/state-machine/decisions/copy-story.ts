@@ -2,7 +2,7 @@
 
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { getVm, listCopies, replicaOf } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../state-log.ts";
 
 export const db = name("db");
 export const uuid = uuidFor("db");

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { endedWithWorker } from "../../../../../src/core/state-machine/decisions/failover/lease.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import type { VmExit } from "../../../../../src/core/state-machine/model/records.ts";
-import { create, StateLog, report, worker } from "../machine-log.ts";
+import { create, StateLog, report, worker } from "../state-log.ts";
 
 test("a VM that was lost with its worker is distinguished from one that ended by itself", () => {
   const log = StateLog.started();

@@ -8,7 +8,7 @@ import { planVm } from "../../../../../src/core/state-machine/decisions/placemen
 import { takeoverProblem } from "../../../../../src/core/state-machine/decisions/failover/takeover.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { digest, stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
-import { StateLog, name, spec, uuidFor } from "../machine-log.ts";
+import { StateLog, name, spec, uuidFor } from "../state-log.ts";
 import { seed } from "../../../../seeds.ts";
 import { FailoverCluster, finish, type Options, replicated } from "./failover-cluster.ts";
 

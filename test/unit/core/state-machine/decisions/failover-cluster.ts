@@ -8,7 +8,7 @@ import {
 import { planFailover, type Work } from "../../../../../src/core/state-machine/decisions/failover/failover-plan.ts";
 import { surveyFailovers } from "../../../../../src/core/state-machine/decisions/failover/failover-survey.ts";
 import { getVm, listVms, replicaOf } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../state-log.ts";
 
 export type Options = NonNullable<Parameters<typeof create>[1]>;
 

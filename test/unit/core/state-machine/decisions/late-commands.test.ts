@@ -5,7 +5,7 @@ import { pendingMigrations } from "../../../../../src/core/state-machine/decisio
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { newestLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../state-log.ts";
 
 let log: StateLog;
 const web = { name: name("web"), uuid: uuidFor("web"), generation: 1 };

@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { newestLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { diskLimit } from "../../../../../src/core/state-machine/model/disks/volume-layout.ts";
-import { create, StateLog, name, report, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../state-log.ts";
 
 let log: StateLog;
 const db = name("db");

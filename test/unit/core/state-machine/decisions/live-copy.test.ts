@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { getVm, listCopies } from "../../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../state-log.ts";
 
 const vm = { name: name("db"), uuid: uuidFor("db") };
 

@@ -9,7 +9,7 @@ import { validateCommand } from "../../../../../src/core/state-machine/apply.ts"
 import { getVm, listWorkers } from "../../../../../src/core/state-machine/state/query.ts";
 import type { PlacementPolicy, PublishedPort, VmRecord } from "../../../../../src/core/state-machine/model/records.ts";
 import { stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, worker } from "../machine-log.ts";
+import { create, StateLog, name, worker } from "../state-log.ts";
 import { seed } from "../../../../seeds.ts";
 
 const workers = 100;

@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
-import { create, StateLog, name, worker } from "../machine-log.ts";
+import { create, StateLog, name, worker } from "../state-log.ts";
 
 let log: StateLog;
 const shop = name("shop");

@@ -17,7 +17,7 @@ import { lastLevel, levelOf, levels, newestLevel } from "../../../../../src/core
 import { emptyState, stateFromRows, rowsOf, digest } from "../../../../../src/core/state-machine/state/state.ts";
 import { Table } from "../../../../../src/core/state-machine/tables/table.ts";
 import { isVmCommand } from "../../../../../src/core/member/traced.ts";
-import { StateLog } from "../machine-log.ts";
+import { StateLog } from "../state-log.ts";
 
 const raise = (level: number): Command => ({ kind: "cluster-level", level });
 

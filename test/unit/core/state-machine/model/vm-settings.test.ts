@@ -51,7 +51,7 @@ import {
   settingNames,
   vmSettings,
 } from "../../../../../src/core/state-machine/model/vms/vm-settings.ts";
-import { StateLog, name, report, worker } from "../machine-log.ts";
+import { StateLog, name, report, worker } from "../state-log.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "blixard-settings-"));
 afterAll(() => rmSync(scratch, { recursive: true }));

@@ -8,7 +8,7 @@ import {
 import { auditLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { eventsAfter } from "../../../../../src/core/state-machine/state/events.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
-import { StateLog, create, name, worker } from "../machine-log.ts";
+import { StateLog, create, name, worker } from "../state-log.ts";
 
 const anna = name("anna");
 const add: Command = { kind: "user-add", name: anna, role: "admin", sha256: "1".repeat(64), ttlMs: 60_000 };

@@ -5,7 +5,7 @@ import type { Command } from "../../../../../src/core/state-machine/model/comman
 import { eventsAfter } from "../../../../../src/core/state-machine/state/events.ts";
 import { applyLeader } from "../../../../../src/core/state-machine/state/group-events.ts";
 import { digest } from "../../../../../src/core/state-machine/state/state.ts";
-import { StateLog, name } from "../machine-log.ts";
+import { StateLog, name } from "../state-log.ts";
 
 const minute = 60_000;
 const day = 86_400_000;

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { eventsAfter } from "../../../../../src/core/state-machine/state/events.ts";
 import { digest } from "../../../../../src/core/state-machine/state/state.ts";
 import { withOrigin } from "../../../../../src/daemon/requests/client-envelope.ts";
-import { create, StateLog, name, uuidFor, worker } from "../machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../state-log.ts";
 
 const origin = { credential: "key:0123456789ab", source: "192.0.2.7" };
 const id = { client: "client", sequence: 1, acknowledged: 1 };

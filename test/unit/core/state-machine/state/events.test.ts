@@ -18,7 +18,7 @@ import {
   stateFromRows,
   type ReplicatedState,
 } from "../../../../../src/core/state-machine/state/state.ts";
-import { StateLog, create, name, report, uuidFor, worker } from "../machine-log.ts";
+import { StateLog, create, name, report, uuidFor, worker } from "../state-log.ts";
 
 const eventTexts = (state: ReplicatedState, since = 0): readonly string[] =>
   eventsAfter(state, since, 1_000).events.map(({ index, kind, what, subject, node, text }) =>

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import type { PublishedPort } from "../../../../../src/core/state-machine/model/records.ts";
-import { create, StateLog, name, report, worker } from "../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../state-log.ts";
 
 function port(text: string): PublishedPort {
   const [address = "", number = ""] = text.split(":");

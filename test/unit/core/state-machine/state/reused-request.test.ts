@@ -9,7 +9,7 @@ import type { Command, Envelope } from "../../../../../src/core/state-machine/mo
 import { encodeEnvelope } from "../../../../../src/core/state-machine/envelope.ts";
 import { kvGet } from "../../../../../src/core/state-machine/state/query.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
-import { StateLog } from "../machine-log.ts";
+import { StateLog } from "../state-log.ts";
 import { countSessions } from "./session-count.ts";
 
 const put = (value: string, key = "/a"): Command => ({ kind: "kv-put", key, value });

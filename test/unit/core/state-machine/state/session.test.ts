@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import type { Envelope } from "../../../../../src/core/state-machine/model/commands.ts";
 import { kvGet } from "../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../src/core/state-machine/state/state.ts";
-import { StateLog } from "../machine-log.ts";
+import { StateLog } from "../state-log.ts";
 import { countSessions } from "./session-count.ts";
 
 function request(client: string, sequence: number, more: Partial<Envelope> = {}): Envelope {

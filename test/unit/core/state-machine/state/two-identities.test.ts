@@ -6,7 +6,7 @@ import { sharedRequestLevel } from "../../../../../src/core/state-machine/model/
 import { clientOfLocal, clientOfUser } from "../../../../../src/core/state-machine/model/access/requester.ts";
 import { rowsOf, stateFromRows } from "../../../../../src/core/state-machine/state/state.ts";
 import { findReply } from "../../../../../src/core/state-machine/state/session.ts";
-import { StateLog, name } from "../machine-log.ts";
+import { StateLog, name } from "../state-log.ts";
 
 const commandOf = (value: string): Command => ({ kind: "kv-put", key: "/a", value });
 

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { WatchCache, type EntryChanges } from "../../../../../src/core/state-machine/state/watch-cache.ts";
-import { StateLog } from "../machine-log.ts";
+import { StateLog } from "../state-log.ts";
 
 const roomy = { entries: 1_000, bytes: 1_000_000 };
 const everything = (watchCache: WatchCache, since: number, prefix = "") =>

@@ -9,7 +9,7 @@ import { digest, rowsOf, StateLoader } from "../../../../../src/core/state-machi
 import { receivedPage } from "../../../../../src/log-store/rows/row-page.ts";
 import type { Row } from "../../../../../src/log-store/storage.ts";
 import { packedPage } from "../../../log-store/packed-page.ts";
-import { StateLog } from "../machine-log.ts";
+import { StateLog } from "../state-log.ts";
 
 /** Restarts the log with `perPage` packed rows per page. */
 function repacked(log: StateLog, perPage: number): StateLog {

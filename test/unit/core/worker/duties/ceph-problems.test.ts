@@ -6,7 +6,7 @@ import type { WorkerPool } from "../../../../../src/core/state-machine/model/dis
 import { listIncidents } from "../../../../../src/core/state-machine/state/incidents.ts";
 import { IncidentWatch } from "../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "./trouble-survey.ts";
-import { StateLog, name, worker } from "../../state-machine/machine-log.ts";
+import { StateLog, name, worker } from "../../state-machine/state-log.ts";
 
 const down = { problem: "gets no answer" };
 

@@ -7,7 +7,7 @@ import { runningRound } from "../../../../../src/core/state-machine/model/cluste
 import { isStarted } from "../../../../../src/daemon/services/vms/setting-details.ts";
 import { Departures } from "../../../../../src/core/worker/departures.ts";
 import { LeaderDuties } from "../../../../../src/core/worker/duties/leader-duties.ts";
-import { create, name, report } from "../../state-machine/machine-log.ts";
+import { create, name, report } from "../../state-machine/state-log.ts";
 import { DrainedCluster } from "../drained-cluster.ts";
 
 const nodes = ["n1", "n2", "n3"];

@@ -6,7 +6,7 @@ import { messageOf } from "../../../../../src/monitoring/notify/message.ts";
 import { IncidentWatch } from "../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "./trouble-survey.ts";
 import { FailoverCluster, replicated } from "../../state-machine/decisions/failover-cluster.ts";
-import { name } from "../../state-machine/machine-log.ts";
+import { name } from "../../state-machine/state-log.ts";
 
 /** `db` of n1 could not start on n2. */
 function tooFull(level = 7) {

@@ -9,7 +9,7 @@ import { getVm, replicaOf } from "../../../../../src/core/state-machine/state/qu
 import { missingCopies } from "../../../../../src/daemon/services/disks/replica-view.ts";
 import { messageOf } from "../../../../../src/monitoring/notify/message.ts";
 import { IncidentWatch } from "../../../../../src/core/worker/duties/incident-watch.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/state-log.ts";
 import { observationOf, troublesIn } from "./trouble-survey.ts";
 
 const db = { name: name("db"), uuid: uuidFor("db"), node: "n1" };

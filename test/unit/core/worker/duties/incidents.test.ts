@@ -9,7 +9,7 @@ import { mailText, messageOf } from "../../../../../src/monitoring/notify/messag
 import { IncidentWatch, type Observation } from "../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "./trouble-survey.ts";
 import { MessagePace } from "../../../../../src/core/worker/duties/message-pace.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/state-log.ts";
 
 const settings = { webhook: "http://127.0.0.1/", everyMs: 1_000 };
 const dayMs = 86_400_000;

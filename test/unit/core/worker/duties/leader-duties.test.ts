@@ -11,7 +11,7 @@ import type {
   PendingRenewal,
   Submission,
 } from "../../../../../src/core/worker/duties/duty-event.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/state-log.ts";
 import { effectText } from "../shown.ts";
 
 const policy = {

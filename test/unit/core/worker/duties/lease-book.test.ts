@@ -4,7 +4,7 @@ import { termsLevel } from "../../../../../src/core/state-machine/model/level.ts
 import { applyMembers } from "../../../../../src/core/state-machine/state/group-events.ts";
 import { LeaseBook, leastFailoverMs, type FailoverPolicy } from "../../../../../src/core/worker/duties/lease-book.ts";
 import { LeaseKeeper } from "../../../../../src/core/worker/lease/lease-keeper.ts";
-import { create, StateLog, worker } from "../../state-machine/machine-log.ts";
+import { create, StateLog, worker } from "../../state-machine/state-log.ts";
 
 const policy: FailoverPolicy = {
   failoverAfterMs: 30_000,

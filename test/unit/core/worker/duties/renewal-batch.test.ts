@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { PendingRenewal } from "../../../../../src/core/worker/duties/duty-event.ts";
 import { RenewalBatch } from "../../../../../src/core/worker/duties/renewal-batch.ts";
-import { StateLog, worker } from "../../state-machine/machine-log.ts";
+import { StateLog, worker } from "../../state-machine/state-log.ts";
 
 const first = { request: 0, epoch: 1, term: 1, receivedMs: 0 };
 

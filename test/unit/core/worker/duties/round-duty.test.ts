@@ -12,7 +12,7 @@ import { Fields } from "../../../../../src/web/server/fields.ts";
 import { Departures } from "../../../../../src/core/worker/departures.ts";
 import { RoundDuty } from "../../../../../src/core/worker/duties/round-duty.ts";
 import { slotEffect, type SlotView } from "../../../../../src/core/worker/maintenance-slot.ts";
-import { name } from "../../state-machine/machine-log.ts";
+import { name } from "../../state-machine/state-log.ts";
 import { DrainedCluster } from "../drained-cluster.ts";
 
 const nodes = ["n1", "n2", "n3"];

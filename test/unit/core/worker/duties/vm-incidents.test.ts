@@ -6,7 +6,7 @@ import type { VmSpec } from "../../../../../src/core/state-machine/model/records
 import { changesAfter } from "../../../../../src/core/state-machine/state/incidents.ts";
 import { IncidentWatch } from "../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "./trouble-survey.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-machine/state-log.ts";
 
 const db = { name: name("db"), uuid: uuidFor("db"), node: "n1" };
 const crash = { exit: { how: "crash", code: null, signal: null }, failure: "it ended by itself (crash)" } as const;

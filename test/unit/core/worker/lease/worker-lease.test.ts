@@ -4,7 +4,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { LeaseKeeper } from "../../../../../src/core/worker/lease/lease-keeper.ts";
 import { WorkerLease } from "../../../../../src/core/worker/lease/worker-lease.ts";
 import type { LeaseEffect, LeaseEvent, LeaseQuestion } from "../../../../../src/core/worker/lease/worker-lease.ts";
-import { StateLog, worker } from "../../state-machine/machine-log.ts";
+import { StateLog, worker } from "../../state-machine/state-log.ts";
 import { effectText } from "../shown.ts";
 
 const terms = { leaseMs: 10_000, killBudgetMs: 5_000 };

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { addressesOf } from "../../../../../src/core/state-machine/model/networks/vm-network.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
-import { create } from "../../state-machine/machine-log.ts";
+import { create } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const addresses = (run: Scenario): readonly string[] => addressesOf(getVm(run.log.state, "web")!);

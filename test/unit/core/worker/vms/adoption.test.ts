@@ -1,7 +1,7 @@
 /** A restarted daemon and the VMs that it finds (row P5). */
 
 import { expect, test } from "vitest";
-import { create, name } from "../../state-machine/machine-log.ts";
+import { create, name } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const found = { kind: "running", name: "web", generation: 1, pid: 7, launchedMs: 0 } as const;

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import type { ImageSurvey } from "../../../../../src/core/state-machine/model/disks/ceph-volume-record.ts";
 import type { FoundVm, WriterAsk } from "../../../../../src/core/worker/vms/event.ts";
 import { big, createDb, db, CephCluster, uuid } from "../../state-machine/decisions/ceph-cluster.ts";
-import { create } from "../../state-machine/machine-log.ts";
+import { create } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const down = "pool big does not answer";

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { createDb, pools, reportedPool, CephCluster } from "../../state-machine/decisions/ceph-cluster.ts";
-import { create, name, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, name, uuidFor, worker } from "../../state-machine/state-log.ts";
 import { Scenario } from "./scenario.ts";
 
 const blob = { sha256: "1".repeat(64), bytes: 10 };

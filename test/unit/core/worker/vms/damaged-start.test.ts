@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, name, uuidFor } from "../../state-machine/machine-log.ts";
+import { create, name, uuidFor } from "../../state-machine/state-log.ts";
 import { Scenario } from "./scenario.ts";
 
 const db = name("db");

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { step } from "../../../../../src/core/worker/vms/step.ts";
-import { create, uuidFor } from "../../state-machine/machine-log.ts";
+import { create, uuidFor } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const deadlineMs = 21_000;

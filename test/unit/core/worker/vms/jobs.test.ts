@@ -11,7 +11,7 @@ import { Departures } from "../../../../../src/core/worker/departures.ts";
 import { jobTable, type WantedKind, wantedKinds } from "../../../../../src/core/worker/vms/job-table.ts";
 import { awaitedJob, runningJobs } from "../../../../../src/core/worker/vms/jobs.ts";
 import { moveObstacle } from "../../../../../src/core/worker/vms/memory-source.ts";
-import { create, name, uuidFor } from "../../state-machine/machine-log.ts";
+import { create, name, uuidFor } from "../../state-machine/state-log.ts";
 import { planned } from "../drained-cluster.ts";
 import { Scenario } from "./scenario.ts";
 

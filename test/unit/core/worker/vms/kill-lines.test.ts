@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
-import { create, name } from "../../state-machine/machine-log.ts";
+import { create, name } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const found = { kind: "running", name: "web", generation: 1, pid: 7, launchedMs: 0 } as const;

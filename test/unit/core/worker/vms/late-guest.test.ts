@@ -7,7 +7,7 @@ import { findingsOfVm } from "../../../../../src/daemon/services/views.ts";
 import { Pace } from "../../../../../src/core/worker/duties/pace.ts";
 import { ReservationBook } from "../../../../../src/core/worker/duties/reservation-book.ts";
 import { moveObstacle } from "../../../../../src/core/worker/vms/memory-source.ts";
-import { create } from "../../state-machine/machine-log.ts";
+import { create } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const system = { node: "n1", driver: "qemu", diskMib: 8, boot: { firmware: "bios", machine: "pc-q35-7.2" } } as const;

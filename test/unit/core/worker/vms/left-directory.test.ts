@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { VmRecord } from "../../../../../src/core/state-machine/model/records.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { isElsewhere } from "../../../../../src/core/worker/vms/left-directory.ts";
-import { create, uuidFor } from "../../state-machine/machine-log.ts";
+import { create, uuidFor } from "../../state-machine/state-log.ts";
 import { Scenario } from "./scenario.ts";
 
 test("the directory of a VM that moved away is removed, unless the VM wrote data there", () => {

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { getVm, listCopies } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, name, report, uuidFor } from "../../state-machine/machine-log.ts";
+import { create, name, report, uuidFor } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const begin = { kind: "vm-carry", name: name("web"), to: "n2" } as const;

@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { VmExit } from "../../../../../src/core/state-machine/model/records.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import type { FoundVm } from "../../../../../src/core/worker/vms/event.ts";
-import { create, name } from "../../state-machine/machine-log.ts";
+import { create, name } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 let run: Scenario;

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { killTraceLevel, workingLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import type { Sighting } from "../../../../../src/core/state-machine/model/records.ts";
-import { create, name, uuidFor } from "../../state-machine/machine-log.ts";
+import { create, name, uuidFor } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const terms = { leaseMs: 20_000, killBudgetMs: 5_000 };

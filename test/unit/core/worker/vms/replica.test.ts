@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { replicaOf } from "../../../../../src/core/state-machine/state/query.ts";
 import { mayFill, mayReopen } from "../../../../../src/core/worker/vms/replica.ts";
-import { create, name, uuidFor } from "../../state-machine/machine-log.ts";
+import { create, name, uuidFor } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const db = name("db");

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { rescueOf } from "../../../../../src/core/state-machine/decisions/failover/rescue.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { faultAdvice } from "../../../../../src/daemon/services/disks/volume-advice.ts";
-import { create, name, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, name, uuidFor, worker } from "../../state-machine/state-log.ts";
 import { Scenario } from "./scenario.ts";
 import { textOf } from "../../../../../src/core/state-machine/texts/wording.ts";
 

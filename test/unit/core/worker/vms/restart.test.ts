@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, test } from "vitest";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, name } from "../../state-machine/machine-log.ts";
+import { create, name } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const restart = { when: "on-failure", limit: 0, backoffMs: 1_000 } as const;

@@ -18,7 +18,7 @@ import type {
 import { step } from "../../../../../src/core/worker/vms/step.ts";
 import { newWorker, type Worker } from "../../../../../src/core/worker/vms/worker.ts";
 import { emptyState } from "../../../../../src/core/state-machine/state/state.ts";
-import { StateLog, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { StateLog, uuidFor, worker } from "../../state-machine/state-log.ts";
 import type { ErrorCode } from "../../../../../src/base/errors.ts";
 
 type Kind = Request["kind"];

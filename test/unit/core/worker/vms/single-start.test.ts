@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { eventsAfter } from "../../../../../src/core/state-machine/state/events.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, name, uuidFor } from "../../state-machine/machine-log.ts";
+import { create, name, uuidFor } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 let run: Scenario;

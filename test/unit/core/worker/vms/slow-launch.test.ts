@@ -1,7 +1,7 @@
 /** A launch may take longer than a lease (row W6). */
 
 import { expect, test } from "vitest";
-import { create } from "../../state-machine/machine-log.ts";
+import { create } from "../../state-machine/state-log.ts";
 import { Scenario } from "./scenario.ts";
 
 test("a renewal of the lease goes to a launch in progress, and not to one that has failed", () => {

@@ -4,7 +4,7 @@
 
 import { expect, test } from "vitest";
 import { newestLevel } from "../../../../../src/core/state-machine/model/level.ts";
-import { create, name } from "../../state-machine/machine-log.ts";
+import { create, name } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const web = name("web");

@@ -5,7 +5,7 @@ import type { Command } from "../../../../../src/core/state-machine/model/comman
 import { eventsAfter } from "../../../../../src/core/state-machine/state/events.ts";
 import { Pace } from "../../../../../src/core/worker/duties/pace.ts";
 import { ReservationBook } from "../../../../../src/core/worker/duties/reservation-book.ts";
-import { create, name } from "../../state-machine/machine-log.ts";
+import { create, name } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 const db = name("db");

@@ -5,7 +5,7 @@ import type { Command } from "../../../../../src/core/state-machine/model/comman
 import { successorLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { copyInSync, successorOf } from "../../../../../src/core/state-machine/state/query.ts";
 import { replaceAfterMs } from "../../../../../src/core/worker/vms/replica.ts";
-import { create, name, uuidFor, worker } from "../../state-machine/machine-log.ts";
+import { create, name, uuidFor, worker } from "../../state-machine/state-log.ts";
 import { Scenario } from "./scenario.ts";
 
 const db = name("db");

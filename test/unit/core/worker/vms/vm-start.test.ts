@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { hasRun } from "../../../../../src/core/state-machine/decisions/disks/local-volume.ts";
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, name } from "../../state-machine/machine-log.ts";
+import { create, name } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
 let run: Scenario;

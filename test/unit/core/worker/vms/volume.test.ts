@@ -7,7 +7,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { volumeLevel, workingLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { getVm, listCopies } from "../../../../../src/core/state-machine/state/query.ts";
-import { create, name, report, uuidFor } from "../../state-machine/machine-log.ts";
+import { create, name, report, uuidFor } from "../../state-machine/state-log.ts";
 import { Scenario } from "./scenario.ts";
 
 const db = name("db");

@@ -7,7 +7,7 @@ import { consoleOf } from "../../../../../src/daemon/services/consoles/console-s
 import type { VmServiceParts } from "../../../../../src/daemon/services/vms/vm-service-parts.ts";
 import { connectClient } from "../../../../../src/transport/client.ts";
 import type { CallContext } from "../../../../../src/transport/service.ts";
-import { eventually } from "../../../../system/eventually.ts";
+import { eventually } from "../../../../system/support/eventually.ts";
 import { handlersOf, startServer, type ServerOfTest } from "../../../transport/loopback.ts";
 
 let root: string;

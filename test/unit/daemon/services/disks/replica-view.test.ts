@@ -8,7 +8,7 @@ import { vmView } from "../../../../../src/daemon/services/views.ts";
 import { readVmResponse, writeVmResponse } from "../../../../../src/transport/messages.generated.ts";
 import { decode, encode } from "../../../../../src/transport/wire.ts";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/state-log.ts";
 
 let log: StateLog;
 const withCopy = { node: "n1", diskMib: 100, driver: "qemu", replicas: 2 } as const;

@@ -7,7 +7,7 @@ import { applyMembers } from "../../../../../src/core/state-machine/state/group-
 import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../../src/core/state-machine/state/state.ts";
 import { volumeAdvice } from "../../../../../src/daemon/services/disks/volume-advice.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/state-log.ts";
 import { textOf } from "../../../../../src/core/state-machine/texts/wording.ts";
 
 const db = name("db");

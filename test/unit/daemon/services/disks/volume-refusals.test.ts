@@ -6,7 +6,7 @@ import type { VmHere } from "../../../../../src/daemon/peers.ts";
 import { volumeLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { listCopies } from "../../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/state-log.ts";
 import { askedLeader } from "./asked-leader.ts";
 
 test("an older copy stays while the disk itself is not confirmed", async () => {

@@ -10,7 +10,7 @@ import type { Connection } from "../../../../../src/transport/client.ts";
 import { type KvListRequest, kvMethods } from "../../../../../src/transport/messages.generated.ts";
 import type { CallContext, ServiceHandlers } from "../../../../../src/transport/service.ts";
 import type { Init } from "../../../../../src/transport/wire.ts";
-import { StateLog } from "../../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../../core/state-machine/state-log.ts";
 import { withoutShards } from "../without-shards.ts";
 
 const keyOf = (at: number): string => `/list/${String(at).padStart(5, "0")}`;

@@ -6,7 +6,7 @@ import type { VmRecord } from "../../../../../src/core/state-machine/model/recor
 import { ConsoleRecords, recorded, recordedStream } from "../../../../../src/daemon/services/logins/access-record.ts";
 import type { ServiceParts } from "../../../../../src/daemon/services/service-parts.ts";
 import { type Caller, local } from "../../../../../src/transport/access/caller.ts";
-import { StateLog } from "../../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../../core/state-machine/state-log.ts";
 import { requestOutcomeLevel } from "../../../../../src/core/state-machine/model/access/request-outcome.ts";
 import { eventsAfter } from "../../../../../src/core/state-machine/state/events.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { defaultWebSettings } from "../../../../../src/core/state-machine/model/access/web-record.ts";
-import { authorityNames } from "../../../../../src/daemon/membership/web-keys.ts";
+import { authorityNames } from "../../../../../src/daemon/web/web-keys.ts";
 import { GuessLimit } from "../../../../../src/daemon/services/logins/guess-limit.ts";
 import { LoginQueue } from "../../../../../src/daemon/services/logins/login-queue.ts";
 import { identityOf } from "../../../../../src/daemon/services/logins/oidc-provider.ts";

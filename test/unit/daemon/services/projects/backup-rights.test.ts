@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from "vitest";
 import { mayListFile, requireRestore } from "../../../../../src/daemon/services/projects/backup-rights.ts";
 import { ProjectScope } from "../../../../../src/daemon/services/projects/project-scope.ts";
 import { firstVisiblePage } from "../../../../../src/daemon/services/projects/rule.ts";
-import { create, StateLog, name, spec, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, spec, uuidFor, worker } from "../../../core/state-machine/state-log.ts";
 
 let log: StateLog;
 let scope: ProjectScope;

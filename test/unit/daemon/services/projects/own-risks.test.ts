@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { ownRisks } from "../../../../../src/daemon/services/projects/cluster-rules.ts";
 import { ProjectScope } from "../../../../../src/daemon/services/projects/project-scope.ts";
-import { create, StateLog, name, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../../../core/state-machine/state-log.ts";
 
 test("a team learns of its own VMs, also behind the first ten of the cluster", async () => {
   const log = StateLog.started(8);

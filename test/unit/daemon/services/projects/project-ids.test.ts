@@ -6,7 +6,7 @@ import { eventLimit, eventsAfter } from "../../../../../src/core/state-machine/s
 import { projectIdOf } from "../../../../../src/core/state-machine/state/project-ids.ts";
 import { mayListFile, requireRestore } from "../../../../../src/daemon/services/projects/backup-rights.ts";
 import { ProjectScope } from "../../../../../src/daemon/services/projects/project-scope.ts";
-import { create, StateLog, name, report, spec, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../../core/state-machine/state-log.ts";
 
 let log: StateLog;
 const staging = name("staging");

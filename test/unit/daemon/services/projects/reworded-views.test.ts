@@ -11,7 +11,7 @@ import { replicasOf } from "../../../../../src/daemon/services/cluster/node-stat
 import { missingCopies } from "../../../../../src/daemon/services/disks/replica-view.ts";
 import { ForeignNames } from "../../../../../src/daemon/services/projects/foreign-names.ts";
 import { vmView } from "../../../../../src/daemon/services/views.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../../core/state-machine/state-log.ts";
 
 vi.mock(import("../../../../../src/core/state-machine/texts/placement-wording.ts"), async (original) => ({
   placementWordings: {

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { ProjectScope } from "../../../../../src/daemon/services/projects/project-scope.ts";
 import { vmRules } from "../../../../../src/daemon/services/projects/vm-rules.ts";
-import { StateLog } from "../../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../../core/state-machine/state-log.ts";
 
 /** Returns the session that the handler gets. */
 function sessionOf(call: "exec" | "vnc" | "ssh" | "feed", number: number, session: string): string {

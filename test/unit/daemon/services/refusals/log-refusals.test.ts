@@ -11,7 +11,7 @@ import { LogRefusals } from "../../../../../src/daemon/services/refusals/log-ref
 import { entryBudget } from "../../../../../src/daemon/services/refusals/refusal-counts.ts";
 import { RefusalLog } from "../../../../../src/daemon/services/refusals/refusal-log.ts";
 import type { ServiceParts } from "../../../../../src/daemon/services/service-parts.ts";
-import { create, StateLog, name, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../../../core/state-machine/state-log.ts";
 
 const origin = { credential: "key:1", source: "192.0.2.7" };
 const foreignStop = { kind: "vm-stop", name: name("ledger"), force: false } as const;

@@ -14,7 +14,7 @@ import type { ServiceParts } from "../../../../../src/daemon/services/service-pa
 import { local, stranger } from "../../../../../src/transport/access/caller.ts";
 import type { FailedCall } from "../../../../../src/transport/serving/failed-call.ts";
 import { serviceMethods, vmMethods } from "../../../../../src/transport/messages.generated.ts";
-import { create, StateLog, name, uuidFor, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../../../core/state-machine/state-log.ts";
 
 const forbidden = new UserError("FORBIDDEN", "it needs operator");
 

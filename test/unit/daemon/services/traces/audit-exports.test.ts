@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { AuditExports } from "../../../../../src/daemon/services/traces/audit-exports.ts";
-import { eventually } from "../../../../system/eventually.ts";
+import { eventually } from "../../../../system/support/eventually.ts";
 import { SampleAuthority, sampleHead } from "../../../audit/sample-export.ts";
 
 const dataDir = mkdtempSync(join(tmpdir(), "blixard-exports-"));

@@ -11,7 +11,7 @@ import {
   refuseNodeInPool,
 } from "../../../../../src/daemon/services/vms/node-claims.ts";
 import { networkPlans, withoutDaemonPorts } from "../../../../../src/core/worker/networks.ts";
-import { create, StateLog, name, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, worker } from "../../../core/state-machine/state-log.ts";
 
 /** Returns a cluster with a private network, and a pool that contains its worker and its name server. */
 function clusterAt(level: number): StateLog {

@@ -8,7 +8,7 @@ import { kvService } from "../../../../../src/daemon/services/kv/kv-service.ts";
 import type { SessionRequest } from "../../../../../src/transport/messages.generated.ts";
 import { local } from "../../../../../src/transport/access/caller.ts";
 import type { SessionStream } from "../../../../../src/transport/service.ts";
-import { StateLog } from "../../../core/state-machine/machine-log.ts";
+import { StateLog } from "../../../core/state-machine/state-log.ts";
 import { withoutShards } from "../without-shards.ts";
 
 /** Returns the answer to a put if the proposal of the leader ends with `attempt`. */

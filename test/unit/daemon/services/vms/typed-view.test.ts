@@ -8,7 +8,7 @@ import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { vmView } from "../../../../../src/daemon/services/views.ts";
 import { readVmView, type VmView, writeVmView } from "../../../../../src/transport/messages.generated.ts";
 import { decode, encode, type Init } from "../../../../../src/transport/wire.ts";
-import { create, StateLog, name, report, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../../core/state-machine/state-log.ts";
 
 function cluster(): StateLog {
   const log = StateLog.started(newestLevel);

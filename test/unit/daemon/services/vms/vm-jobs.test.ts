@@ -8,7 +8,7 @@ import { jobViews, workerJobViews } from "../../../../../src/daemon/services/vms
 import { readVmView, type VmResponse, type VmView } from "../../../../../src/transport/messages.generated.ts";
 import { decode } from "../../../../../src/transport/wire.ts";
 import { Workloads } from "../../../../../src/web/views/workloads.ts";
-import { create, StateLog, name, report, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../../core/state-machine/state-log.ts";
 import { startedWorker } from "../../worker/job-worker.ts";
 
 test("the status and the page follow a snapshot from its grant to its end", async () => {

@@ -9,7 +9,7 @@ import { vmService } from "../../../../../src/daemon/services/vms/vm-service.ts"
 import type { VmServiceParts } from "../../../../../src/daemon/services/vms/vm-service-parts.ts";
 import type { CallContext } from "../../../../../src/transport/service.ts";
 import type { VmCreateRequest } from "../../../../../src/transport/messages.generated.ts";
-import { create, StateLog, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, worker } from "../../../core/state-machine/state-log.ts";
 
 const context = { deadlineMs: 1_000 } as CallContext;
 

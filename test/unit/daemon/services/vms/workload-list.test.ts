@@ -21,7 +21,7 @@ import {
 import { joined } from "../../../../../src/transport/server.ts";
 import type { CallContext, InParts, ServiceHandlers } from "../../../../../src/transport/service.ts";
 import type { Init } from "../../../../../src/transport/wire.ts";
-import { create, StateLog, report, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, report, worker } from "../../../core/state-machine/state-log.ts";
 
 const reports = { guests: async () => () => ({}) };
 const nameOf = (at: number): string => `t-${String(at).padStart(4, "0")}`;

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { vmView } from "../../../../../src/daemon/services/views.ts";
 import { type HealthParts, silences } from "../../../../../src/daemon/services/workers/worker-health.ts";
-import { create, StateLog, report, worker } from "../../../core/state-machine/machine-log.ts";
+import { create, StateLog, report, worker } from "../../../core/state-machine/state-log.ts";
 
 test.each([
   ["healthy", 1_000, 2_000, "running"],

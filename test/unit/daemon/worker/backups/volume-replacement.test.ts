@@ -6,7 +6,7 @@ import type { Command } from "../../../../../src/core/state-machine/model/comman
 import { workingLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { beginReplacement } from "../../../../../src/daemon/worker/backups/volume-replacement.ts";
 import { CopyStory, db, uuid } from "../../../core/state-machine/decisions/copy-story.ts";
-import { report } from "../../../core/state-machine/machine-log.ts";
+import { report } from "../../../core/state-machine/state-log.ts";
 
 /** `overtake` runs after the worker has looked at its state, and before its entry. */
 function stopped(overtake: (story: CopyStory) => void = () => {}) {

@@ -14,11 +14,11 @@ import { openRunDirectories } from "../../../../../src/daemon/host/run-directori
 import { unknownDisks } from "../../../../../src/daemon/services/disks/brought-view.ts";
 import { FormerPools } from "../../../../../src/daemon/worker/disks/former-pools.ts";
 import { LeftDisks } from "../../../../../src/daemon/worker/disks/left-disks.ts";
-import { writeDescription } from "../../../../../src/drivers/pools/disk-description.ts";
-import { makePoolDirectory } from "../../../../../src/drivers/pools/pool-directory.ts";
-import { writeStampNote } from "../../../../../src/drivers/replicas/stamp-file.ts";
-import { create, StateLog, name, report, worker } from "../../../core/state-machine/machine-log.ts";
-import { TestPools } from "../../../drivers/pools/test-pools.ts";
+import { writeDescription } from "../../../../../src/drivers/disks/pools/disk-description.ts";
+import { makePoolDirectory } from "../../../../../src/drivers/disks/pools/pool-directory.ts";
+import { writeStampNote } from "../../../../../src/drivers/disks/copies/stamp-file.ts";
+import { create, StateLog, name, report, worker } from "../../../core/state-machine/state-log.ts";
+import { TestPools } from "../../../drivers/disks/pools/test-pools.ts";
 
 const mebibyte = 2 ** 20;
 const uuid = randomUUID();

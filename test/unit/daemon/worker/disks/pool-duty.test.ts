@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import type { Command } from "../../../../../src/core/state-machine/model/commands.ts";
 import { storageLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { PoolDuty } from "../../../../../src/daemon/worker/disks/pool-duty.ts";
-import { StateLog, worker } from "../../../core/state-machine/machine-log.ts";
-import { TestPools } from "../../../drivers/pools/test-pools.ts";
+import { StateLog, worker } from "../../../core/state-machine/state-log.ts";
+import { TestPools } from "../../../drivers/disks/pools/test-pools.ts";
 
 test("the last report about a pool stands until a new daemon has checked it", async () => {
   const machine = await TestPools.with(["fast"]);

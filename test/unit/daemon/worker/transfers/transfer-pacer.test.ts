@@ -7,7 +7,7 @@ import {
   type PacerParts,
   TransferPacer,
 } from "../../../../../src/daemon/worker/transfers/transfer-pacer.ts";
-import type { JobSlot } from "../../../../../src/drivers/replicas/fill-pace.ts";
+import type { JobSlot } from "../../../../../src/drivers/disks/copies/fill-pace.ts";
 
 const mib = 2 ** 20;
 const megabit = 125_000;

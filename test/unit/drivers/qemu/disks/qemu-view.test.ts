@@ -6,15 +6,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { hangMs } from "../../../../../src/base/time-limits.ts";
-import type * as copyOfDisk from "../../../../../src/drivers/volumes/volume-transfer.ts";
-import { sparedBytes } from "../../../../../src/drivers/volumes/volume-transfer.ts";
+import type * as copyOfDisk from "../../../../../src/drivers/disks/volumes/volume-transfer.ts";
+import { sparedBytes } from "../../../../../src/drivers/disks/volumes/volume-transfer.ts";
 import { openQemuView } from "../../../../../src/drivers/qemu/disks/qemu-view.ts";
 import { Qmp } from "../../../../../src/drivers/qemu/qmp-commands.ts";
 
 const bytes = 4 * 1024 * 1024;
 const space = vi.hoisted(() => ({ bytes: Infinity }));
 
-vi.mock("../../../../../src/drivers/volumes/volume-transfer.ts", async (original) => ({
+vi.mock("../../../../../src/drivers/disks/volumes/volume-transfer.ts", async (original) => ({
   ...(await original<typeof copyOfDisk>()),
   freeAt: async () => space.bytes,
 }));

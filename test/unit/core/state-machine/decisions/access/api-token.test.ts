@@ -4,7 +4,7 @@ import { apiTokenLevel } from "../../../../../../src/core/state-machine/model/le
 import { holderOfApiToken } from "../../../../../../src/core/state-machine/state/api-tokens.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { getUser } from "../../../../../../src/core/state-machine/state/query.ts";
-import { StateLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../state-log.ts";
 
 const hash = (number: number): string => String(number).padStart(2, "0").repeat(32);
 const ci = name("ci");

@@ -3,7 +3,7 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { credentialLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { listAuthorities, signingPin } from "../../../../../../src/core/state-machine/state/query.ts";
 import { applyMembers, type PlacedMember } from "../../../../../../src/core/state-machine/state/group-events.ts";
-import { StateLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../state-log.ts";
 
 const [one, two, three] = ["1", "2", "3"].map((digit) => digit.repeat(64)) as [string, string, string];
 const authority = (pin: string, after: string | null): Command => ({

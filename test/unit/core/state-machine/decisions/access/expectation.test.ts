@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { type Expectation, expectationLevel } from "../../../../../../src/core/state-machine/model/expectation.ts";
 import { type ObjectKind, versionOf } from "../../../../../../src/core/state-machine/state/versions.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 const x = name("x");
 const target = (everyMs: number): Command => ({

@@ -7,7 +7,7 @@ import { defaultWebSettings } from "../../../../../../src/core/state-machine/mod
 import { holderOfApiToken } from "../../../../../../src/core/state-machine/state/api-tokens.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { getUser } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, name, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const anna = name("anna");

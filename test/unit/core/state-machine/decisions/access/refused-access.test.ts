@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
-import { StateLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../state-log.ts";
 
 /** Returns the texts of the events that a request of a user causes. */
 function eventsOf(command: Command, more: { isCounted?: boolean } = {}): readonly string[] {

@@ -3,7 +3,7 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { webLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { defaultWebSettings } from "../../../../../../src/core/state-machine/model/access/web-record.ts";
 import { holderOf } from "../../../../../../src/core/state-machine/state/logins.ts";
-import { StateLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../state-log.ts";
 
 const hash = (number: number): string => number.toString(16).padStart(64, "0");
 const anna = name("anna");

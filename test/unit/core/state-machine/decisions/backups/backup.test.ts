@@ -10,7 +10,7 @@ import type {
 } from "../../../../../../src/core/state-machine/model/disks/schedule-record.ts";
 import { listIncidents } from "../../../../../../src/core/state-machine/state/incidents.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, worker } from "../../machine-log.ts";
+import { create, StateLog, name, worker } from "../../state-log.ts";
 import { seed } from "../../../../../seeds.ts";
 
 const nodes = ["n1", "n2", "n3"];

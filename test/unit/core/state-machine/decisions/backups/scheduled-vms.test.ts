@@ -6,7 +6,7 @@ import type { ScheduleSettings } from "../../../../../../src/core/state-machine/
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { applyRecovery } from "../../../../../../src/core/state-machine/state/group-events.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const nightly = name("nightly");

@@ -6,7 +6,7 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { levels } from "../../../../../../src/core/state-machine/model/level.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { listCopies } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, name } from "../../machine-log.ts";
+import { create, StateLog, name } from "../../state-log.ts";
 import { addPool, big, createDb, db, pools, reportedPool, secretKey, CephCluster, uuid } from "../ceph-cluster.ts";
 
 const poolEvents = ({ state }: StateLog): readonly string[] =>

@@ -13,7 +13,7 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { listCopies } from "../../../../../../src/core/state-machine/state/query.ts";
 import { Pace } from "../../../../../../src/core/worker/duties/pace.ts";
 import { ReservationBook } from "../../../../../../src/core/worker/duties/reservation-book.ts";
-import { create, name, report, worker } from "../../machine-log.ts";
+import { create, name, report, worker } from "../../state-log.ts";
 import { addPool, big, createDb, db, pools, reportedPool, CephCluster, uuid } from "../ceph-cluster.ts";
 
 function resultOf<Result>(work: Generator<unknown, Result, undefined>): Result {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { clusterOf } from "../../../../../../src/core/state-machine/state/query.ts";
-import { StateLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../state-log.ts";
 
 const hash = "a".repeat(64);
 const createToken = (tokenId: string, ttlMs = 60_000): Command => ({

@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { failoverAfterOf } from "../../../../../../src/core/state-machine/decisions/failover/lease-terms.ts";
 import { newestLevel } from "../../../../../../src/core/state-machine/model/level.ts";
-import { StateLog, name, worker } from "../../machine-log.ts";
+import { StateLog, name, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const admin = () => log.state.workers.get("n1")!.admin;

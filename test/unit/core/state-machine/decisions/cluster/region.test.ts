@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { preferredRegionOf } from "../../../../../../src/core/state-machine/decisions/cluster/region.ts";
-import { StateLog } from "../../machine-log.ts";
+import { StateLog } from "../../state-log.ts";
 
 test("a region is preferred until another one is, or none", () => {
   const log = StateLog.started(5);

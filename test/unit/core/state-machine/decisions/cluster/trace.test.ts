@@ -5,7 +5,7 @@ import { isCheckUnchosen } from "../../../../../../src/core/state-machine/decisi
 import { checkChoiceLevel, checkLevel, traceLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { isCheckOn, listCheckpoints } from "../../../../../../src/core/state-machine/state/query.ts";
-import { StateLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../state-log.ts";
 
 const hashOf = (digit: string): string => digit.repeat(64);
 

@@ -11,7 +11,7 @@ import { validationOf } from "../../../../../../src/core/state-machine/state/val
 import { IncidentWatch } from "../../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "../../../worker/duties/trouble-survey.ts";
 import { ValidationDuty } from "../../../../../../src/core/worker/duties/validation-duty.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 
 const run = "run-1";
 const begin = { kind: "validation-begin", run, network: name("test") } as const;

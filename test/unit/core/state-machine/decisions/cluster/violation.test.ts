@@ -10,7 +10,7 @@ import {
 } from "../../../../../../src/core/state-machine/state/acknowledgements.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { emptyState } from "../../../../../../src/core/state-machine/state/state.ts";
-import { StateLog } from "../../machine-log.ts";
+import { StateLog } from "../../state-log.ts";
 
 const violation: TraceViolation = {
   kind: "trace-violation",

@@ -12,7 +12,7 @@ import { applyMembers, applyRecovery } from "../../../../../../src/core/state-ma
 import { requiredAction } from "../../../../../../src/core/state-machine/state/required-actions.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../../../src/core/state-machine/state/state.ts";
 import { volumeAdvice } from "../../../../../../src/daemon/services/disks/volume-advice.ts";
-import { name, report } from "../../machine-log.ts";
+import { name, report } from "../../state-log.ts";
 import { CopyStory, db, uuid } from "../copy-story.ts";
 import { textOf } from "../../../../../../src/core/state-machine/texts/wording.ts";
 

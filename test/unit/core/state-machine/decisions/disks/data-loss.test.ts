@@ -6,7 +6,7 @@ import { placeReplica } from "../../../../../../src/core/state-machine/decisions
 import { copyOrderLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { applyRecovery } from "../../../../../../src/core/state-machine/state/group-events.ts";
 import { listCopies } from "../../../../../../src/core/state-machine/state/query.ts";
-import { StateLog, name } from "../../machine-log.ts";
+import { StateLog, name } from "../../state-log.ts";
 import { CopyStory, db, uuid } from "../copy-story.ts";
 
 let story: CopyStory;

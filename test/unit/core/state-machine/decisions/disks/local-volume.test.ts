@@ -10,7 +10,7 @@ import { pendingMigrations } from "../../../../../../src/core/state-machine/deci
 import { Pace } from "../../../../../../src/core/worker/duties/pace.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { ReservationBook } from "../../../../../../src/core/worker/duties/reservation-book.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 const exit = { how: "host-stop", code: null, signal: null } as const;
 const policy = { failoverAfterMs: 1, driftPermille: 0, degradedAfterMs: 1, failedAfterMs: 1, movesPerMinute: 99 };

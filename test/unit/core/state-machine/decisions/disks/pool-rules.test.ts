@@ -13,7 +13,7 @@ import type { VmRecord } from "../../../../../../src/core/state-machine/model/re
 import { getVm, listCopies, replicaOf } from "../../../../../../src/core/state-machine/state/query.ts";
 import { IncidentWatch } from "../../../../../../src/core/worker/duties/incident-watch.ts";
 import { observationOf } from "../../../worker/duties/trouble-survey.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 
 const db = name("db");
 const uuid = uuidFor("db");

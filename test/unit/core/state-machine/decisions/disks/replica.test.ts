@@ -7,7 +7,7 @@ import { eventsAfter } from "../../../../../../src/core/state-machine/state/even
 import { applyRecovery } from "../../../../../../src/core/state-machine/state/group-events.ts";
 import { getVm, listCopies, replicaOf } from "../../../../../../src/core/state-machine/state/query.ts";
 import { emptyState, rowsOf, stateFromRows } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const db = name("db");

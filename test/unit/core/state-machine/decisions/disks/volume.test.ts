@@ -15,7 +15,7 @@ import { getVm, listCopies } from "../../../../../../src/core/state-machine/stat
 import { digest, emptyState, rowsOf, stateFromRows } from "../../../../../../src/core/state-machine/state/state.ts";
 import { Chance } from "../../../../../../src/sim/world/chance.ts";
 import { drawEnvelope, opening } from "../../../../../upgrade/random-steps.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const db = name("db");

@@ -5,7 +5,7 @@ import type { Command, VmSettings } from "../../../../../../src/core/state-machi
 import { failoverGuardLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { refuseLostFailover } from "../../../../../../src/daemon/services/disks/volume-refusals.ts";
 import { askedLeader } from "../../../../daemon/services/disks/asked-leader.ts";
-import { create, name, report } from "../../machine-log.ts";
+import { create, name, report } from "../../state-log.ts";
 import { CopyStory, db } from "../copy-story.ts";
 
 const set = (settings: VmSettings, vm = db): Command => ({ kind: "vm-set", name: vm, ...settings });

@@ -5,7 +5,7 @@ import { onLeaseLossOf } from "../../../../../../src/core/state-machine/decision
 import type { LeaseLossAction } from "../../../../../../src/core/state-machine/model/cluster/cluster-settings.ts";
 import { freezeDefaultLevel, freezeLevel, levelOf } from "../../../../../../src/core/state-machine/model/level.ts";
 import { eventLimit, eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
-import { StateLog } from "../../machine-log.ts";
+import { StateLog } from "../../state-log.ts";
 import { ShardedLogs } from "../../sharded-logs.ts";
 
 test("a cluster that is founded with the setting freezes, until it is set to kill", () => {

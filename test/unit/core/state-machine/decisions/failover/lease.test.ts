@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { Command, Reply, VmCreated } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { getVm, listLeases } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { Name, NodeId } from "../../../../../../src/core/state-machine/model/records.ts";
-import { StateLog } from "../../machine-log.ts";
+import { StateLog } from "../../state-log.ts";
 
 let log: StateLog;
 const run = (command: Command): Reply => log.run(command);

@@ -10,7 +10,7 @@ import { pinChoiceLevel } from "../../../../../../src/core/state-machine/model/l
 import type { SpecPatch, VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { pinningOf } from "../../../../../../src/core/state-machine/model/vms/pinning.ts";
 import { localMoveOf } from "../../../../../../src/daemon/services/disks/storage-move.ts";
-import { create, StateLog, spec } from "../../machine-log.ts";
+import { create, StateLog, spec } from "../../state-log.ts";
 import { big, CephCluster, db } from "../ceph-cluster.ts";
 
 const pinned = { driver: "qemu", diskMib: 8, failover: "never" } as const;

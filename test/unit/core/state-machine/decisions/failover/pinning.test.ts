@@ -6,7 +6,7 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { pinningLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 
 let log: StateLog;
 let epoch: number;

@@ -8,7 +8,7 @@ import { takeoverLevel } from "../../../../../../src/core/state-machine/model/le
 import type { VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { getVm, listWorkers, replicaOf } from "../../../../../../src/core/state-machine/state/query.ts";
 import { workerView } from "../../../../../../src/daemon/services/views.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 import { textOf } from "../../../../../../src/core/state-machine/texts/wording.ts";
 
 const db = name("db");

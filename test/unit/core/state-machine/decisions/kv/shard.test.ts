@@ -13,7 +13,7 @@ import {
   wantedLayout,
 } from "../../../../../../src/core/state-machine/state/shards.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { StateLog } from "../../machine-log.ts";
+import { StateLog } from "../../state-log.ts";
 import { keyIn, put, ShardedLogs } from "../../sharded-logs.ts";
 
 const request = (command: Command, sequence = 1): Envelope => ({ client: "c", sequence, acknowledged: 1, command });

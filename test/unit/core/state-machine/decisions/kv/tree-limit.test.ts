@@ -7,7 +7,7 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { emptyState, rowsOf, stateFromRows } from "../../../../../../src/core/state-machine/state/state.ts";
 import { kvCodec, mostBytesOf } from "../../../../../../src/core/state-machine/tables/kv-row.ts";
 import { recordOf } from "../../../../../../src/core/state-machine/tables/unread-value.ts";
-import { create, StateLog, worker } from "../../machine-log.ts";
+import { create, StateLog, worker } from "../../state-log.ts";
 
 const mib = 2 ** 20;
 let log: StateLog;

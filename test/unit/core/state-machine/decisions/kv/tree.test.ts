@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Command, KvOperation } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { kvGet, kvList } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { StateLog } from "../../machine-log.ts";
+import { StateLog } from "../../state-log.ts";
 
 const put = (key: string, value: string): KvOperation => ({ kind: "kv-put", key, value });
 

@@ -5,7 +5,7 @@ import { drainObstacles, isDrainStuck } from "../../../../../../src/core/state-m
 import { pendingMigrations } from "../../../../../../src/core/state-machine/decisions/migrations/migration.ts";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { newestLevel } from "../../../../../../src/core/state-machine/model/level.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const reasons = (limit = 20): readonly string[] => drainObstacles(log.state, "n1", limit).map(({ reason }) => reason);

@@ -5,7 +5,7 @@ import { latestOf } from "../../../../../../src/core/state-machine/state/vm-mism
 import { eventsAfter } from "../../../../../../src/core/state-machine/state/events.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const vm = () => getVm(log.state, "web")!;

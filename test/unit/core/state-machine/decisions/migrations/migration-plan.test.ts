@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from "vitest";
 import { planMigration } from "../../../../../../src/core/state-machine/decisions/migrations/migration-plan.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { emptyState } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const plan = () => planMigration(log.state, getVm(log.state, "web")!, undefined);

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { pendingMigrations } from "../../../../../../src/core/state-machine/decisions/migrations/migration.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const vm = () => getVm(log.state, "web")!;

@@ -12,7 +12,7 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { snapshotLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { summaryOf } from "../../../../../../src/core/state-machine/model/disks/snapshot-record.ts";
 import { refuseOccupied } from "../../../../../../src/daemon/membership/occupied-worker.ts";
-import { create, StateLog, name, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, uuidFor, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const db = { name: name("db"), uuid: uuidFor("db") };

@@ -14,7 +14,7 @@ import type {
 import { shownAddresses } from "../../../../../../src/core/state-machine/model/networks/vm-network.ts";
 import { digest, rowsOf, stateFromRows } from "../../../../../../src/core/state-machine/state/state.ts";
 import { macOf } from "../../../../../../src/core/state-machine/model/networks/nic.ts";
-import { create, StateLog, name, report, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const network = (text: string, settings: object = {}): Command => ({

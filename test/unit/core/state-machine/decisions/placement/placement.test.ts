@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { getVm, getWorker, listVms, listWorkers } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 const remove = (node: string) => ({ kind: "worker-remove", node }) as const;
 

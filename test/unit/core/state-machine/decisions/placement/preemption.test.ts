@@ -5,7 +5,7 @@ import { planVm } from "../../../../../../src/core/state-machine/decisions/place
 import { getVm, getWorker } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const vm = (it: string) => getVm(log.state, it)!;

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { memberPlacementLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { applyMembers } from "../../../../../../src/core/state-machine/state/group-events.ts";
-import { create, StateLog, worker } from "../../machine-log.ts";
+import { create, StateLog, worker } from "../../state-log.ts";
 
 test.each([
   [memberPlacementLevel - 1, "n2"],

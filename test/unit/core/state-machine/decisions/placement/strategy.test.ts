@@ -6,7 +6,7 @@ import { planVm } from "../../../../../../src/core/state-machine/decisions/place
 import { getVm, getWorker } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { PlacementPolicy, VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../state-log.ts";
 
 const by = (
   strategy: PlacementPolicy["strategy"],

@@ -8,7 +8,7 @@ import { verdictOn } from "../../../../../../src/core/state-machine/model/vms/no
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { notInForceIn } from "../../../../../../src/daemon/services/views.ts";
 import { awaitAccess } from "../../../../../../src/daemon/services/vms/access-wait.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 
 const port = (number: number) => ({ protocol: "tcp", address: "127.0.0.1", port: number, guestPort: 80 }) as const;
 const on = (...bridges: string[]) => ({ nics: bridges.map((bridge) => ({ bridge })) });

@@ -6,7 +6,7 @@ import { firewallLevel } from "../../../../../../src/core/state-machine/model/ne
 import type { SpecPatch } from "../../../../../../src/core/state-machine/model/records.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { textOf } from "../../../../../../src/core/state-machine/texts/wording.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 const qemu = {
   version: "10.0.0",

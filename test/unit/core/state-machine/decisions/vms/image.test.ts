@@ -5,7 +5,7 @@ import { eventsAfter } from "../../../../../../src/core/state-machine/state/even
 import { planVm } from "../../../../../../src/core/state-machine/decisions/placement/plan.ts";
 import { usersOfImages } from "../../../../../../src/core/state-machine/decisions/vms/image.ts";
 import { getImage, getVm, listImages } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, name, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, spec, worker } from "../../state-log.ts";
 
 const hex = (digit: string): string => digit.repeat(64);
 const mib = 1024 * 1024;

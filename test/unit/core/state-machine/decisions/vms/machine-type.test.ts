@@ -6,7 +6,7 @@ import { machineTypeLevel, type WorkerQemu } from "../../../../../../src/core/st
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
 import { qemuWarnings } from "../../../../../../src/daemon/services/vms/qemu-warnings.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 const usual: WorkerQemu = {
   version: "10.0.0",

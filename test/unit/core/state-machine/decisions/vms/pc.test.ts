@@ -11,7 +11,7 @@ import {
 } from "../../../../../../src/core/state-machine/model/disks/volume-layout.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { withKeptVariables } from "../../../../../../src/daemon/services/vms/vm-service.ts";
-import { StateLog, name, worker } from "../../machine-log.ts";
+import { StateLog, name, worker } from "../../state-log.ts";
 
 const qemu = {
   version: "7.2.0",

@@ -9,7 +9,7 @@ import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
 import { modelOf } from "../../../../../../src/drivers/qemu/processor-model.ts";
 import { qemuArguments } from "../../../../../../src/drivers/qemu/qemu-arguments.ts";
-import { create, StateLog, name, report, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../state-log.ts";
 
 const olderModels = ["x86-64-v3", "Westmere-v2", "qemu64-v1"];
 const haswell: WorkerQemu = {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { stopReportOf } from "../../../../../../src/core/state-machine/decisions/vms/stop-report.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, worker } from "../../machine-log.ts";
+import { create, StateLog, worker } from "../../state-log.ts";
 
 function clusterWithVm() {
   const log = StateLog.started(7);

@@ -7,7 +7,7 @@ import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { VmExit, VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { finishedLimit } from "../../../../../../src/core/state-machine/decisions/vms/task.ts";
 import { isOver, taskState } from "../../../../../../src/core/state-machine/model/vms/task-state.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const full = "task/sum";

@@ -6,7 +6,7 @@ import { volumeLevel } from "../../../../../../src/core/state-machine/model/leve
 import type { VmRecord } from "../../../../../../src/core/state-machine/model/records.ts";
 import { getVm, listCopies } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest, emptyState } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const vm = (it = "db"): VmRecord => getVm(log.state, it)!;

@@ -5,7 +5,7 @@ import { differencesOf } from "../../../../../../src/core/state-machine/decision
 import { newestLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import type { VmSpec } from "../../../../../../src/core/state-machine/model/records.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, spec, worker } from "../../state-log.ts";
 
 /** Returns the differences between a VM with the settings `has` and a file with the settings `wants`. */
 function differences(has: Partial<VmSpec>, wants: Partial<VmSpec>) {

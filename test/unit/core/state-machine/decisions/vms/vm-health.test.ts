@@ -4,7 +4,7 @@ import { healthOf } from "../../../../../../src/core/state-machine/model/vms/hea
 import type { Command, HealthReport } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { HealthCheck, HealthProbe, VmRecord } from "../../../../../../src/core/state-machine/model/records.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 const web = (log: StateLog) => getVm(log.state, "web") as VmRecord;
 const check = (probe: HealthProbe = { kind: "process" }): HealthCheck => ({

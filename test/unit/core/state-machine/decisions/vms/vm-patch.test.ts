@@ -13,7 +13,7 @@ import type {
 import { pendingSettings } from "../../../../../../src/core/state-machine/model/vms/vm-size.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
-import { create, StateLog, name, report, uuidFor, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const vm = (it = "web"): VmRecord => getVm(log.state, it)!;

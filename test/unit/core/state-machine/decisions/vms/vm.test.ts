@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { requiredActions } from "../../../../../../src/core/state-machine/state/required-actions.ts";
 import { getVm, getWorker } from "../../../../../../src/core/state-machine/state/query.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 const start = (vm: string): Command => ({ kind: "vm-start", name: name(vm) });
 const stop = (vm: string, force = false): Command => ({ kind: "vm-stop", name: name(vm), force });

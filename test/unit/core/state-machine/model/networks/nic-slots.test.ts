@@ -7,7 +7,7 @@ import type { Nic, SpecPatch } from "../../../../../../src/core/state-machine/mo
 import { guestNics } from "../../../../../../src/core/state-machine/model/vms/guest-identity.ts";
 import { withNextSettings } from "../../../../../../src/core/state-machine/model/vms/vm-size.ts";
 import { qemuArguments } from "../../../../../../src/drivers/qemu/qemu-arguments.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 const uuid = "00000000-0000-4000-8000-000000abcdef";
 const on = (bridges: string): Nic[] => [...bridges].map((bridge) => ({ bridge }));

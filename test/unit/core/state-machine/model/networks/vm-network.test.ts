@@ -5,7 +5,7 @@ import { getVm, getWorker } from "../../../../../../src/core/state-machine/state
 import type { Name, Nic, VmNetwork } from "../../../../../../src/core/state-machine/model/records.ts";
 import { networkLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { addressesOf } from "../../../../../../src/core/state-machine/model/networks/vm-network.ts";
-import { create, StateLog, worker } from "../../machine-log.ts";
+import { create, StateLog, worker } from "../../state-log.ts";
 
 const register = (node: string, bridges?: readonly string[]): Command =>
   ({ ...worker(node, { drivers: ["process", "qemu"] }), ...(bridges === undefined ? {} : { bridges }) }) as Command;

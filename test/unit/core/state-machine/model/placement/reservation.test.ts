@@ -4,7 +4,7 @@ import { Pace } from "../../../../../../src/core/worker/duties/pace.ts";
 import { getVm, getWorker, listReservations } from "../../../../../../src/core/state-machine/state/query.ts";
 import { ReservationBook } from "../../../../../../src/core/worker/duties/reservation-book.ts";
 import { startWithinMs } from "../../../../../../src/core/state-machine/model/placement/reservation.ts";
-import { create, StateLog, name, report, spec, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, spec, worker } from "../../state-log.ts";
 
 let log: StateLog;
 const vm = (it = "web") => getVm(log.state, it)!;

@@ -3,7 +3,7 @@ import type { Command } from "../../../../../../src/core/state-machine/model/com
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import type { RestartPolicy, VmRecord } from "../../../../../../src/core/state-machine/model/records.ts";
 import { restartDelayMs, steadyAfterMs } from "../../../../../../src/core/state-machine/model/vms/restart-policy.ts";
-import { create, StateLog, name, report, worker } from "../../machine-log.ts";
+import { create, StateLog, name, report, worker } from "../../state-log.ts";
 
 const off = { exit: { how: "guest-shutdown", code: 0, signal: null } } as const;
 const crash = { exit: { how: "crash", code: 1, signal: null }, failure: "it crashed" } as const;

@@ -1,0 +1,53 @@
+/** What tests do with the shards of a cluster. */
+
+import type { ShardStatus } from "../../../src/transport/messages.generated.ts";
+import type { Cluster } from "./cluster.ts";
+import { eventually } from "./eventually.ts";
+import { newId } from "./every-call.ts";
+import type { TestNode } from "./test-node.ts";
+
+const waitMs = 120_000;
+
+export async function shardsOf(cluster: Cluster): Promise<readonly ShardStatus[]> {
+  const { sharding } = await cluster.any.ask((client) => client.cluster.clusterStatus({ read: { consistent: true } }));
+  return sharding?.shards ?? [];
+}
+
+/** Waits until there are this many shards, all open and without members that leave. */
+export function settledShards(cluster: Cluster, count: number): Promise<readonly ShardStatus[]> {
+  return eventually(
+    async () => {
+      const shards = await shardsOf(cluster);
+      if (shards.length === count && shards.every((one) => one.state === "open" && one.leavingIds.length === 0))
+        return shards;
+      throw new Error(JSON.stringify(shards));
+    },
+    waitMs,
+    `${count} shards are open`,
+  );
+}
+
+export async function setShards(cluster: Cluster, count: number, voters = 3): Promise<readonly ShardStatus[]> {
+  await cluster.any.ask((client) => client.cluster.setShards({ ...newId(), count, voters }));
+  return settledShards(cluster, count);
+}
+
+/** Returns the running nodes that should vote in the shard. */
+export async function votersOf(cluster: Cluster, group: string): Promise<readonly TestNode[]> {
+  const { voterIds = [] } = (await shardsOf(cluster)).find((shard) => shard.group === group) ?? {};
+  return cluster.live.filter(({ id }) => voterIds.includes(id));
+}
+
+export function shardLeader(cluster: Cluster, group: string): Promise<TestNode> {
+  return eventually(
+    async () => {
+      for (const node of cluster.live) {
+        const { groups } = await node.ask((client) => client.cluster.nodeStatus({}));
+        if (groups.some((one) => one.group === group && one.role === "leader")) return node;
+      }
+      return false;
+    },
+    waitMs,
+    `${group} has a leader`,
+  );
+}
