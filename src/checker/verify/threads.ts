@@ -1,10 +1,9 @@
 /** Checks runs, and groups of one run, in several threads. */
 
 import type { Worker } from "node:worker_threads";
-import { type ErrorCode, type ErrorDetails, UserError } from "../../base/errors.ts";
 import { reportedElsewhere } from "../../base/os/expected-errors.ts";
 import { groupsAhead, hasPeriod, type TraceRun } from "../../trace/reading/trace-files.ts";
-import { startThread } from "./start-thread.ts";
+import { runTask, startThread } from "./thread-task.ts";
 import { firstOf, type RunVerdict } from "./sum.ts";
 import type { Verdict } from "./verdict.ts";
 import type { RunCheckOptions, Share, VerifyOptions } from "./check-options.ts";
@@ -14,13 +13,6 @@ export interface ThreadTask {
   readonly run: TraceRun;
   readonly options: Omit<RunCheckOptions, "onProgress"> & { readonly allowTorn?: boolean };
 }
-
-/** Messages from a thread: any number of `progress`, then one of the others. */
-export type ThreadAnswer =
-  | { readonly kind: "progress"; readonly lines: number }
-  | { readonly kind: "verdict"; readonly verdict: Verdict }
-  | { readonly kind: "user-error"; readonly code: ErrorCode; readonly message: string; readonly place: ErrorDetails }
-  | { readonly kind: "error"; readonly error: Error };
 
 /** Returns the verdicts in the order of `runs`. The threads end when the caller stops the iteration. */
 export async function* checkInThreads(runs: readonly TraceRun[], options: VerifyOptions): AsyncGenerator<RunVerdict> {
@@ -70,7 +62,7 @@ interface Waiting {
   readonly reject: (error: Error) => void;
 }
 
-/** Threads that take tasks in order. A thread that has failed takes no further task. */
+/** Threads that take tasks in order. After a failure, the caller closes the pool. */
 class Pool {
   readonly #options: VerifyOptions;
   readonly #idle: Worker[] = [];
@@ -78,12 +70,8 @@ class Pool {
   readonly #waiting: Waiting[] = [];
   readonly #lines = new Map<Worker, number>();
   readonly #startedMs = performance.now();
-  /** Functions that end the tasks in progress with an error. */
-  readonly #running = new Map<Worker, (error: Error) => void>();
   readonly #stop = (): void => {
-    const reason = this.#options.signal?.reason as Error;
-    for (const fail of this.#running.values()) fail(reason);
-    for (const { reject } of this.#waiting.splice(0)) reject(reason);
+    for (const { reject } of this.#waiting.splice(0)) reject(this.#options.signal?.reason as Error);
   };
   #done = 0;
 
@@ -117,52 +105,25 @@ class Pool {
   }
 
   #begin(): void {
-    const worker = this.#idle.pop();
-    const next = worker === undefined ? undefined : this.#waiting.shift();
-    if (worker === undefined || next === undefined) {
-      if (worker !== undefined) this.#idle.push(worker);
-      return;
-    }
-    const settle = (act: () => void): void => {
-      worker.off("error", fail).off("exit", ended).off("message", receive);
-      this.#lines.delete(worker);
-      this.#running.delete(worker);
-      act();
-    };
-    const fail = (error: Error): void => settle(() => next.reject(error));
-    const ended = (code: number): void => fail(new Error(`a checking thread ended with ${code}`));
-    const receive = (answer: ThreadAnswer): void => {
-      if (answer.kind === "progress") {
-        this.#lines.set(worker, answer.lines);
-        this.#reportProgress(fail);
-        return;
-      }
-      settle(() => {
-        if (answer.kind === "verdict") {
-          this.#done += answer.verdict.lines;
-          next.resolve(answer.verdict);
-        } else
-          next.reject(
-            answer.kind === "error" ? answer.error : new UserError(answer.code, answer.message, answer.place),
-          );
-      });
-      this.#idle.push(worker);
-      this.#begin();
-    };
-    this.#running.set(worker, fail);
-    worker.on("error", fail).on("exit", ended).on("message", receive);
-    // The rule is about windows. A message to a thread has no target origin.
-    // oxlint-disable-next-line unicorn/require-post-message-target-origin
-    worker.postMessage(next.task);
+    const worker = this.#waiting.length > 0 ? this.#idle.pop() : undefined;
+    const next = worker && this.#waiting.shift();
+    if (worker !== undefined && next !== undefined) this.#run(worker, next.task).then(next.resolve, next.reject);
   }
 
-  /** Calls `onProgress`. If it throws, the check ends with that error. */
-  #reportProgress(fail: (error: Error) => void): void {
-    const lines = [...this.#lines.values()].reduce((total, count) => total + count, this.#done);
-    try {
-      this.#options.onProgress?.({ lines, seconds: (performance.now() - this.#startedMs) / 1000 });
-    } catch (error) {
-      fail(error as Error);
-    }
+  async #run(worker: Worker, task: ThreadTask): Promise<Verdict> {
+    const { onProgress, signal } = this.#options;
+    const report = (checked: number): void => {
+      const lines = this.#lines
+        .set(worker, checked)
+        .values()
+        .reduce((total, count) => total + count, this.#done);
+      onProgress?.({ lines, seconds: (performance.now() - this.#startedMs) / 1000 });
+    };
+    const verdict = await runTask<number, Verdict>(worker, task, report, signal);
+    this.#lines.delete(worker);
+    this.#done += verdict.lines;
+    this.#idle.push(worker);
+    this.#begin();
+    return verdict;
   }
 }

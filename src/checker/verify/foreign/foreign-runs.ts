@@ -3,10 +3,10 @@
  * evaluation may not end. It runs in a thread that can be stopped.
  */
 
-import { type ErrorCode, type ErrorDetails, UserError } from "../../../base/errors.ts";
+import { UserError } from "../../../base/errors.ts";
 import type { VerifyProgress, VerifyResult } from "../check.ts";
 import { type ModelSource, readModel } from "../model-source.ts";
-import { startThread } from "../start-thread.ts";
+import { runTask, startThread } from "../thread-task.ts";
 import { type RunVerdict, summed } from "../sum.ts";
 import type { Verdict } from "../verdict.ts";
 import { emptyTrace, type ForeignCheckOptions } from "./foreign-check.ts";
@@ -41,13 +41,10 @@ export interface ForeignTask {
   readonly stop: Int32Array;
 }
 
-export type ForeignAnswer =
+export type ForeignNote =
   | { readonly kind: "progress"; readonly lines: number; readonly waitingFor?: readonly string[] }
   | { readonly kind: "print"; readonly text: string }
-  | { readonly kind: "verdict"; readonly run: string; readonly verdict: Verdict }
-  | { readonly kind: "end" }
-  | { readonly kind: "user-error"; readonly code: ErrorCode; readonly message: string; readonly place: ErrorDetails }
-  | { readonly kind: "error"; readonly error: Error };
+  | { readonly kind: "verdict"; readonly run: string; readonly verdict: Verdict };
 
 /** The time that a stopped check gets for the last lines of followed files. */
 const lastLinesMs = 10_000;
@@ -107,40 +104,27 @@ async function checkInThread(
 ): Promise<{ readonly runs: readonly RunVerdict[]; readonly isComplete: boolean }> {
   const startedMs = performance.now();
   const runs: RunVerdict[] = [];
-  const thread = startThread("foreign/foreign-thread", task);
+  const receive = (note: ForeignNote): void => {
+    if (note.kind === "print") return print?.(note.text);
+    if (note.kind === "verdict") return void runs.push({ run: note.run, verdict: note.verdict });
+    onProgress?.({ lines: note.lines, seconds: (performance.now() - startedMs) / 1000 }, note.waitingFor);
+  };
+  const over = new AbortController();
   let timer: NodeJS.Timeout | undefined;
+  const stop = (): void => {
+    Atomics.store(task.stop, 0, 1);
+    Atomics.notify(task.stop, 0);
+    timer = setTimeout(() => over.abort(), task.options.follow === true ? lastLinesMs : 0).unref();
+  };
+  signal?.addEventListener("abort", stop, { once: true });
+  if (signal?.aborted === true) stop();
+  const thread = startThread("foreign/foreign-thread");
   try {
-    const isComplete = await new Promise<boolean>((resolve, reject) => {
-      const stop = (): void => {
-        Atomics.store(task.stop, 0, 1);
-        Atomics.notify(task.stop, 0);
-        timer = setTimeout(() => resolve(false), task.options.follow === true ? lastLinesMs : 0).unref();
-      };
-      const receive = (answer: ForeignAnswer): void => {
-        switch (answer.kind) {
-          case "progress":
-            return onProgress?.(
-              { lines: answer.lines, seconds: (performance.now() - startedMs) / 1000 },
-              answer.waitingFor,
-            );
-          case "print":
-            return print?.(answer.text);
-          case "verdict":
-            return void runs.push({ run: answer.run, verdict: answer.verdict });
-          case "end":
-            return resolve(true);
-          case "user-error":
-            return reject(new UserError(answer.code, answer.message, answer.place));
-          case "error":
-            return reject(answer.error);
-        }
-      };
-      signal?.addEventListener("abort", stop, { once: true });
-      if (signal?.aborted === true) stop();
-      thread.on("message", receive).on("error", reject);
-      thread.on("exit", (code) => reject(new Error(`the thread that checks ended with ${code}`)));
-    });
-    return { runs: [...runs], isComplete };
+    await runTask<ForeignNote, void>(thread, task, receive, over.signal);
+    return { runs, isComplete: true };
+  } catch (error) {
+    if (!over.signal.aborted || error !== over.signal.reason) throw error;
+    return { runs, isComplete: false };
   } finally {
     clearTimeout(timer);
     await thread.terminate();

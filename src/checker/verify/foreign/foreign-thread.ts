@@ -1,14 +1,12 @@
 /** Thread that checks the runs of another system for `foreign-runs.ts`. */
 
-import { parentPort, workerData } from "node:worker_threads";
-import { present } from "../../../base/assert.ts";
-import { UserError } from "../../../base/errors.ts";
 import { parseConfiguration } from "../../tla/parse/configuration.ts";
 import { saidWhere } from "../model-source.ts";
 import { refuseOtherInvariants } from "../required-invariants.ts";
+import { serveTasks } from "../thread-task.ts";
 import type { Verdict } from "../verdict.ts";
 import { type CheckControl, checkForeignRun } from "./foreign-check.ts";
-import type { ForeignAnswer, ForeignTask } from "./foreign-runs.ts";
+import type { ForeignNote, ForeignTask } from "./foreign-runs.ts";
 import { loadForeignSpecification } from "./foreign-specification.ts";
 import { type ForeignRun, skippedWarnings } from "./run-files.ts";
 import { checkTlcTrace } from "./tlc-trace-check.ts";
@@ -16,24 +14,11 @@ import { checkTlcTrace } from "./tlc-trace-check.ts";
 /** Interval at which followed files are read. */
 const pollMs = 100;
 
-const port = present(parentPort, "runs as a thread");
-// The rule is about windows. A message to a thread has no target origin.
-// oxlint-disable-next-line unicorn/require-post-message-target-origin
-const answer = (message: ForeignAnswer): void => port.postMessage(message);
-const print = (text: string): void => answer({ kind: "print", text });
-
-const { source, runs, isForTlc, options, stop } = workerData as ForeignTask;
-let linesBefore = 0;
-
-const control: CheckControl = {
-  progress: (lines) => answer({ kind: "progress", lines: linesBefore + lines }),
-  wait: (lines, waitingFor) => {
-    answer({ kind: "progress", lines, waitingFor });
-    return Atomics.wait(stop, 0, 0, pollMs) === "timed-out";
-  },
-};
-
-async function checker(): Promise<(run: ForeignRun) => Promise<Verdict> | Verdict> {
+async function checkerFor(
+  { source, isForTlc, options }: ForeignTask,
+  control: CheckControl,
+  print: (text: string) => void,
+): Promise<(run: ForeignRun) => Promise<Verdict> | Verdict> {
   const { progress } = control;
   if (isForTlc)
     return async (run) => {
@@ -44,19 +29,23 @@ async function checker(): Promise<(run: ForeignRun) => Promise<Verdict> | Verdic
   return (run) => checkForeignRun(specification, run, options, control);
 }
 
-try {
+serveTasks(async (task: ForeignTask, notify: (note: ForeignNote) => void) => {
+  const { source, runs, options, stop } = task;
+  let linesBefore = 0;
+  const control: CheckControl = {
+    progress: (lines) => notify({ kind: "progress", lines: linesBefore + lines }),
+    wait: (lines, waitingFor) => {
+      notify({ kind: "progress", lines, waitingFor });
+      return Atomics.wait(stop, 0, 0, pollMs) === "timed-out";
+    },
+  };
   const { invariants, properties } = saidWhere(source, () => parseConfiguration(source.configuration));
   refuseOtherInvariants(options.required ?? [], new Set([...invariants, ...properties]));
-  const check = await checker();
+  const check = await checkerFor(task, control, (text) => notify({ kind: "print", text }));
   for (const run of runs) {
     const verdict = await check(run);
     linesBefore += verdict.lines;
-    answer({ kind: "verdict", run: run.root, verdict });
+    notify({ kind: "verdict", run: run.root, verdict });
     if (verdict.kind !== "accepted" && options.keepGoing !== true) break;
   }
-  answer({ kind: "end" });
-} catch (error) {
-  if (error instanceof UserError)
-    answer({ kind: "user-error", code: error.code, message: error.message, place: error.place });
-  else answer({ kind: "error", error: error as Error });
-}
+});
