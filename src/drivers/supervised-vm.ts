@@ -1,4 +1,15 @@
-/** Handle for a VM that runs as a process of this machine. All drivers use it. */
+/**
+ * The handle of a VM that runs as a process of this machine. All drivers use it; their `Mechanism` has what differs.
+ *
+ *     daemon ──► SupervisedVm ─┬─► control    pause, resume and shut down, such as by QMP
+ *                              ├─► watchdog   the deadline of the lease, which it enforces without the daemon
+ *                              └─► process    a child, the child of a guard, or an adopted one that only /proc shows
+ *
+ * A stop escalates: ask the guest to shut down, ask the process to quit, SIGTERM, SIGKILL. Each request is first noted
+ * in the run directory. When the process has ended, `establish-exit.ts` derives the reason from these notes and stores
+ * it, so a daemon that dies in between finds the same reason. A signal goes only to a process whose identity still
+ * matches (`vm-process.ts`). `close` detaches the handle, and the VM continues to run.
+ */
 
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";

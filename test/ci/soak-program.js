@@ -55,7 +55,7 @@ function summary(runs, results) {
   const failures = results.filter(({ hasPassed }) => !hasPassed);
   const line = ({ name, seed, seconds, hasPassed }) =>
     `${`${Math.round(seconds)} s`.padStart(9)}  ${hasPassed ? "passed" : "FAILED"}  ${name}, seed ${seed}`;
-  const advice = 'A seed that has failed becomes a test: see "The soak" in CONTRIBUTING.md.';
+  const advice = 'A seed that has failed becomes a test: see "The soak" in docs/internals/ci.md.';
   return [
     "== summary",
     ...results.map(line),

@@ -1,4 +1,16 @@
-/** Checks the merged lines of one run against the specification. */
+/**
+ * Checks one run, which is the traces of the nodes of one cluster, against the specification.
+ *
+ *     traces ──► merge by the logical clock ──► line ─┬─► checker of its Raft group ──► the states that fit so far
+ *                                                     └─► checks across groups: shards, epochs, names
+ *
+ * The checker of a group keeps all states of the specification that explain the lines so far. A line that none of them
+ * allows, or that breaks an invariant, ends the check. Before that counts as a violation, this file looks for another
+ * cause: a damaged file, the missing trace of a node, or lines that a power cut has removed. The verdict names it.
+ *
+ * A run is accepted if all its lines are allowed. What is known to be missing is part of that verdict, or makes it
+ * undecided. A check may begin at a checkpoint, and end with one.
+ */
 
 import type { State } from "../tla/search/state.ts";
 import { setOf, type Value } from "../tla/values/values.ts";

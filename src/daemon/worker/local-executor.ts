@@ -1,4 +1,20 @@
-/** Connects the executor to the drivers, disks and images of this machine, and to the trace of the daemon. */
+/**
+ * Connects the executor of `core` with this machine. The worker of `core` decides what happens to each VM, and sends
+ * requests. This class gives each request to the part that carries it out, and the executor returns the result to the
+ * worker as an event.
+ *
+ *     state ──► worker ──► executor ──► trace line ──► LocalExecutor ─┬─► LocalVms          processes, run directories
+ *                 ▲                                                   ├─► CopyLinks         replicas of its own VMs
+ *                 └───────────── result, or end of a process ◄────────┼─► MemoryTransfers   live migrations
+ *                                                                     ├─► VolumeTransfers   cold migrations
+ *                                                                     └─► VmImages, CephRequests, VolumeMover
+ *
+ * Calls from clients and other workers enter here, too: the steps of a resync, backups, snapshots and consoles. A call
+ * that uses a VM first waits for a grant of its job (`core/worker/vms/job-table.ts`).
+ *
+ * This class decides nothing, and stores nothing. VMs outlive the daemon, so `start` finds them by their run
+ * directories, and `stop` only detaches from them.
+ */
 
 import { randomUUID } from "node:crypto";
 import type { Guest } from "../../core/state-machine/decisions/migrations/planned-move.ts";

@@ -1,4 +1,17 @@
-/** The VM processes on this machine, with their drivers and directories. */
+/**
+ * The VM processes on this machine: at most one handle for each VM, from its launch or adoption until it is released.
+ *
+ *     requests of the worker ──► perform ──► driver ──► handle ──► end of the process ──► event for the worker
+ *     calls of users ──► beginJob ──► grant of the worker ──► the methods of the handle that this job may use
+ *
+ * Two rules hold here. Only this class changes a guest, and only after the trace has the request; other code gets a
+ * `WatchedVm`, whose type lacks those methods. And the worker learns of the end of a process only after its start, so a
+ * new handle is watched only when the worker knows it (`watchNew`).
+ *
+ * All that must survive the daemon is in the run directory of the VM. After a crash, the next daemon adopts each
+ * process from there. Until then a VM has no handle although it may run, so a missing handle never proves that it has
+ * ended.
+ */
 
 import { addAbortSignal } from "node:stream";
 

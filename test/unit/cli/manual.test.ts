@@ -132,10 +132,10 @@ test("the first steps of the help are commands of the tutorial", () => {
   expect(steps.filter((line) => !typed.some((one) => one === line || one.startsWith(`${line} -- `)))).toEqual([]);
 });
 
-test("LICENSE names the licence of package.json, and Debian's copyright file each library of the web page", () => {
+test("LICENSE has the licence of package.json, and Debian's copyright file each library of the web page", () => {
   const { license } = JSON.parse(textOf("package.json")) as { license: string };
-  expect(textOf("LICENSE")).toContain(`(SPDX: ${license})`);
-  expect(textOf("LICENSE")).toContain("https://www.apache.org/licenses/LICENSE-2.0");
+  expect(license).toBe("Apache-2.0");
+  expect(textOf("LICENSE")).toMatch(/^\s*Apache License\s+Version 2\.0,[^]*END OF TERMS AND CONDITIONS/);
   const libraries = [...textOf("bin/build/bundle-page.js").matchAll(/^ {2}"?(?:@\w+\/)?(\w+)"?: \[/gm)];
   expect(libraries.map(([, name]) => name)).toContain("uplot");
   for (const [, name] of libraries) expect(textOf("share/debian/copyright").toLowerCase()).toContain(name);

@@ -33,5 +33,5 @@ test("the README's cost of a replica is that of the benchmark of overlapping wri
   const ratioIn = (path: string, row: RegExp) => row.exec(readFileSync(join(root, path), "utf8"))?.[1];
   const measured = ratioIn("docs/reference/performance.md", /^\| 4, on the disk .*× ([\d.]+) \|/m);
   expect(measured).toBeDefined();
-  expect(ratioIn("README.md", /^\| time of four small writes .*× ([\d.]+) \|$/m)).toBe(measured);
+  expect(ratioIn("README.md", /^\| time of four small writes .*× ([\d.]+) \|/m)).toBe(measured);
 });

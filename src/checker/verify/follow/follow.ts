@@ -1,4 +1,17 @@
-/** Checks the traces of a running cluster while its nodes write them. */
+/**
+ * Checks the traces of a running cluster while its nodes write them. It applies the same specification as
+ * `run-check.ts`, but cannot know that it has all lines. Each pass does this:
+ *
+ *     find new files ──► read lines ──► queue, by the logical clock ──► check ──► state, and at times a checkpoint
+ *                                             ▲                           │
+ *                                             └── a refused line waits ◄──┘
+ *
+ * A line that the specification refuses may depend on a line of another node that has not arrived. So it waits, and is
+ * rejected only when no missing line could explain it. A node that stays silent leaves the check behind, and the state
+ * says so. A failed member counts as lost for the time being; if its lines come after all, the check begins again.
+ *
+ * Only a bounded number of lines wait in memory. A later check continues at the last checkpoint.
+ */
 
 import { setTimeout } from "node:timers/promises";
 import { ignore } from "../../../base/os/expected-errors.ts";
