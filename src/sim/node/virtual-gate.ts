@@ -24,7 +24,7 @@ import { call } from "./virtual-stamps.ts";
 const stateOf = (node: SimulatedNode): ReplicatedState => present(node.groupMember, "a daemon runs").state;
 
 /** Throws if the step must not take place. `stays` is the stamp of the file on which it rests. */
-export function permitVirtualDestruction(node: SimulatedNode, uuid: string, step: Destruction, stays?: Stamp): void {
+function permitVirtualDestruction(node: SimulatedNode, uuid: string, step: Destruction, stays?: Stamp): void {
   const state = stateOf(node);
   const facts = { standing: standingOf(state, uuid, node.id), hasData: node.host.volumes.has(uuid), isKept: false };
   const ruling = decideDestruction(step, facts);
