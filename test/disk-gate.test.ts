@@ -94,7 +94,7 @@ test.each([
 test.each([
   ["as Permit", [calls]],
   ["as DiskPermit", ["drivers/disks/volumes/disk-gate.ts"]],
-  ["forMarkedPatch", [calls, "drivers/disks/copies/volume-patch.ts"]],
+  ["forMarkedPatch", ["drivers/disks/copies/volume-patch.ts", calls]],
   [
     "forDraft",
     [

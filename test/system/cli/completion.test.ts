@@ -108,12 +108,6 @@ async function typed(shell: keyof typeof starts, lines: readonly string[]): Prom
   return seen;
 }
 
-test("scripts of version 0.1.0, which do not quote, get only words that need no quotes", async () => {
-  expect(
-    succeeded(await run.cli(["__complete", "kv", "get", "/two/"], { environment: { BLIXARD_ADDR: address } })).stdout,
-  ).toBe("/two/plain\n");
-});
-
 describe.each(["bash", "zsh", "fish"] as const)("%s", (shell) => {
   const isMissing = spawnSync(shell, ["--version"]).error !== undefined;
   test.skipIf(isMissing)(

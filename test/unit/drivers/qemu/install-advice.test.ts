@@ -44,8 +44,10 @@ test("init tells a machine without a kernel to unpack one", async () => {
 
 test("the manual, the package and the scripts name a kernel package only to unpack it", () => {
   const unpacking = kernelAdvice(debian).split("Run as root: ")[1];
-  const files = ["bin", "share/debian"].flatMap((folder) =>
-    readdirSync(join(root, folder)).map((name) => join(folder, name)),
+  const files = ["bin", "bin/build", "share/debian"].flatMap((folder) =>
+    readdirSync(join(root, folder))
+      .filter((name) => name !== "build")
+      .map((name) => join(folder, name)),
   );
   const lines = [...pages, ...files]
     .filter((file) => file !== "docs/reference/earlier-releases.md")
