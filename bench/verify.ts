@@ -3,8 +3,8 @@
  * trace that one thread checks against `spec/`, also for the first and last tenth; the distinct states per minute of
  * several models; and the speed of a trace specification that was written for a model checker. Each has a process of
  * its own. CPU seconds are printed too, because other work may run on the machine. `vms` measures a change of
- * one VM among many, `follow` continuous verification of a real cluster, `lock` the system of the tutorial, and
- * `former` the speed beside that of the last release.
+ * one VM among many, `follow` continuous verification of a real cluster, `lock` the system of the tutorial, `orders`
+ * eight threads, and `former` the speed beside that of the last release.
  */
 
 import { execFileSync } from "node:child_process";
@@ -16,6 +16,7 @@ import { parseArgs } from "node:util";
 import { makeTrace } from "../test/conformance/tla/foreign/make-trace.ts";
 import { saveLockFiles } from "../test/lock-tutorial.ts";
 import { bundleForNode } from "./bundle.ts";
+import { measureOrders } from "./concurrent-runs.ts";
 import { compareWithFormer } from "./former-check.ts";
 import { measurePermanentCheck } from "./permanent-check.ts";
 
@@ -26,7 +27,8 @@ const { values } = parseArgs({
     "foreign-lines": { type: "string", default: "5000" },
     "long-lines": { type: "string", default: "1000000" },
     "lock-turns": { type: "string", default: "1500000" },
-    only: { type: "string", default: "trace,long,vms,follow,former,models,foreign,lock" },
+    "order-lines": { type: "string", default: "1000000" },
+    only: { type: "string", default: "trace,long,vms,follow,former,models,foreign,lock,orders" },
   },
 });
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -137,6 +139,7 @@ try {
   }
   if (chosen.includes("foreign")) foreign();
   if (chosen.includes("lock")) lock();
+  if (chosen.includes("orders")) measureOrders(root, scratch, Number(values["order-lines"]), log);
 } finally {
   rmSync(scratch, { recursive: true });
 }

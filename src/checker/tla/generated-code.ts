@@ -25,13 +25,20 @@ export class GeneratedCode {
     this.#invariants = new Program(registers, variables.length, true);
   }
 
-  /** Returns a function that finds the next state of an action, if there is exactly one. */
-  step(action: string, arity: number): (state: State, args: readonly Value[]) => State | undefined {
+  /**
+   * Returns a function that finds the next state of an action, if there is exactly one. If it is certain that there is
+   * none, the function returns `none`.
+   */
+  step<None = never>(
+    action: string,
+    arity: number,
+    none?: None,
+  ): (state: State, args: readonly Value[]) => State | None | undefined {
     const code = this.#linked(this.#steps, this.#loaded.find(action, arity), "action");
     return (state, args) => {
       const run = code();
       const values = run === undefined ? undefined : this.#steps.successor(run, args, state.values);
-      return values === undefined ? undefined : new State(state.table, values);
+      return values === false ? none : values && new State(state.table, values);
     };
   }
 

@@ -48,6 +48,8 @@ export interface SpecificationInput {
   readonly texts?: readonly string[] | undefined;
   /** Lets arithmetic go beyond the integers of TLC in spite of `texts`. */
   readonly hasLargeIntegers?: boolean;
+  /** Lets `Specification.branchesOfStep` see the arms of `IF` and `CASE` in values, too. */
+  readonly tracksBranches?: boolean;
   /** The modules are known to have no error, so a definition is compiled only when it is used. */
   readonly isTrusted?: boolean;
   /** Seed for `RandomElement` and Randomization. */
@@ -140,6 +142,7 @@ export function loadModules(sources: SpecificationInput): Loaded {
     host,
     dependencies: new Dependencies(),
     replaced: new Map(),
+    tracksBranches: sources.tracksBranches === true,
     instantiate: (definition, scope, frame) => loader.instantiate(definition, scope, frame),
   };
   const loader = new ModuleLoader(

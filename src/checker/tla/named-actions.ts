@@ -67,6 +67,8 @@ const builtins: readonly Builtin[] = [
 
 export class NamedActions {
   readonly all = new Map<string, NamedAction>();
+  /** The names of the definitions that only choose among actions, with the relation itself. */
+  readonly choices = new Set<string>();
   readonly #loaded: Loaded;
   readonly #relation: string;
   readonly #root: Operator;
@@ -108,6 +110,7 @@ export class NamedActions {
    * `operator`, such as `In!`.
    */
   #collect(operator: Operator, isChoice: boolean, callers: readonly Operator[], instances: string): void {
+    if (isChoice) this.choices.add(operator.definition.name);
     for (const route of this.#routesOf(operator)) {
       const { callee } = route;
       const { parameters, at } = callee.definition;
@@ -196,7 +199,7 @@ function routesIn(node: Expression, scope: Scope, hidden: ReadonlySet<string>): 
   switch (node.kind) {
     case "junction":
       return node.items.flatMap((item, index) =>
-        through(item, (end) => (node.and ? { ...node, items: node.items.with(index, end) } : end)),
+        through(item, (end) => (node.and ? { ...node, items: node.items.with(index, end) } : inPlaceOf(item, end))),
       );
     case "quantifier": {
       const nested: Route["around"] = (end, pins) => node.bounds.reduceRight((body, one) => some(one, body, pins), end);
@@ -210,15 +213,15 @@ function routesIn(node: Expression, scope: Scope, hidden: ReadonlySet<string>): 
     case "if": {
       const otherwise = call("~", [node.test], labelled(`~(${textAt(node.test.at)})`, node.test.at));
       const after = (test: Expression, part: Expression): readonly Route[] =>
-        through(part, (end) => ({ kind: "junction", and: true, items: [test, end], at: node.at }));
+        through(part, (end) => ({ kind: "junction", and: true, items: [test, inPlaceOf(part, end)], at: node.at }));
       return [...after(node.test, node.yes), ...after(otherwise, node.no)];
     }
     case "case":
       return [...node.arms.map(({ value }) => value), ...(node.other === null ? [] : [node.other])].flatMap((part) =>
         through(part, (end) => ({
           ...node,
-          arms: node.arms.map(({ test, value }) => ({ test, value: value === part ? end : never })),
-          other: node.other === part ? end : never,
+          arms: node.arms.map(({ test, value }) => ({ test, value: value === part ? inPlaceOf(part, end) : never })),
+          other: node.other === part ? inPlaceOf(part, end) : never,
         })),
       );
     case "apply": {
@@ -228,6 +231,10 @@ function routesIn(node: Expression, scope: Scope, hidden: ReadonlySet<string>): 
     default:
       return [];
   }
+}
+
+function inPlaceOf(branch: Expression, end: Expression): Expression {
+  return { ...end, inBranches: [...(end.inBranches ?? []), branch.at] };
 }
 
 function calledAction(node: Apply, scope: Scope, hidden: ReadonlySet<string>): Operator | undefined {

@@ -1,4 +1,6 @@
 import { ActionCodes, frameFor, type CompiledAction } from "./compile/action-code.ts";
+import { type Branch, branchesIn } from "./compile/branch-trail.ts";
+import { type Footprint, footprintOf } from "./footprint.ts";
 import { operatorCode } from "./compile/compile-operator.ts";
 import { truth } from "./compile/compile.ts";
 import { type DataUse, dataUseOf } from "./compile/data-use.ts";
@@ -80,6 +82,8 @@ export class Specification {
   readonly #table: VariableTable;
   readonly #actions: ActionCodes;
   readonly #labelled = new Map<string, { readonly labels: Labels; readonly compiled: CompiledAction }>();
+  readonly #trail: SourceLocation[] = [];
+  readonly #trailed = new Map<string, CompiledAction>();
   readonly #codes = new Map<string, CompiledOperator>();
   readonly #stepCodes = new Map<string, CompiledOperator>();
   readonly #formulas = new Map<string, Formula>();
@@ -185,6 +189,50 @@ export class Specification {
       this.#emit = () => true;
       return compiled.run(frameFor(compiled, args));
     });
+  }
+
+  /** Returns the places of the branches by which `action` leads from `before` to `after`, in any of `most` ways. */
+  branchesOfStep(before: State, after: State, action: string, args: readonly Value[], most: number): SourceLocation[] {
+    const trail = this.#trail;
+    let compiled = this.#trailed.get(action);
+    if (compiled === undefined)
+      this.#trailed.set(action, (compiled = this.#actions.compile(action, args.length, "next", { trail })));
+    const { compilation } = this.#loaded;
+    const taken: SourceLocation[] = [];
+    let ways = 0;
+    try {
+      this.#inStates(before, after, () => {
+        compilation.registers.logged = { cells: compilation.registers.next, values: after.values };
+        compilation.trail = trail;
+        this.#emit = () => {
+          for (const place of trail) taken.push(place);
+          return ++ways >= most;
+        };
+        return compiled.run(frameFor(compiled, args));
+      });
+    } finally {
+      compilation.trail = undefined;
+      trail.length = 0;
+    }
+    return taken;
+  }
+
+  /** Returns the branches in a definition and in those that it uses. Constants are computed once, and have none. */
+  branches(definition: string): readonly Branch[] {
+    const isConstant = ({ definition: { parameters, body }, home }: Operator): boolean =>
+      parameters.length === 0 && !mentions(body, home, "state");
+    const operators = new Set([this.#loaded.find(definition)]);
+    for (const operator of operators) {
+      operatorCode(operator);
+      // The branches of a local definition are in the text around it.
+      for (const other of operator.dependencies.operators)
+        if (other.home.frame !== null || !isConstant(other)) operators.add(other);
+    }
+    return [...operators].filter(({ home }) => home.frame === null).flatMap(branchesIn);
+  }
+
+  footprint(definition: string): Footprint<number> {
+    return footprintOf(this.#loaded.find(definition));
   }
 
   /** Returns which of the actions in `action` leads from `before` to `after`, or undefined if none does. */

@@ -8,3 +8,10 @@ export function parseWithNumbers(text: string, convert: (digits: string) => unkn
     text.replace(stringOrNumber, (token) => (token.startsWith('"') ? token : JSON.stringify(convert(token)))),
   );
 }
+
+/** Parses JSON, with a `bigint` for each integer that a number cannot hold. */
+export function parseExactly(text: string): unknown {
+  return JSON.parse(text, (_key, value: unknown, { source = "" }: { readonly source?: string } = {}) =>
+    typeof value === "number" && !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? BigInt(source) : value,
+  );
+}

@@ -100,6 +100,12 @@ export class GroupChecker<Line = Value> {
     return objection;
   }
 
+  /** Checks a line after any `frontier`, as a search for an order needs it. Returns the states after the line. */
+  checkFrom(frontier: readonly State[], line: Line): readonly State[] | Objection {
+    this.#frontier = frontier;
+    return this.check(line) ?? this.#frontier;
+  }
+
   /** Returns whether the line would be allowed after `change(next)`. The states stay as they are. */
   wouldAllow(line: Line, next: (state: State) => State): boolean {
     return (

@@ -12,7 +12,6 @@ import {
   TlaError,
 } from "../tla/specification.ts";
 import { behavioursOf } from "../tla/search/checks.ts";
-import type { GeneratedCode } from "../tla/generated-code.ts";
 import { parseModules } from "../tla/parse/parse.ts";
 import type { Module } from "../tla/parse/syntax.ts";
 import type { Failure } from "../tla/compile/watch.ts";
@@ -155,7 +154,7 @@ class LoadedTraceSpecification extends CheckedFormulas implements TraceSpecifica
   readonly #specification: Specification;
   readonly #init: string;
   readonly #dropsHistory: boolean;
-  readonly #step: ReturnType<GeneratedCode["step"]>;
+  readonly #step: (state: State, args: readonly Value[]) => State | undefined;
 
   constructor(
     specification: Specification,

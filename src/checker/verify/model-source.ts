@@ -76,7 +76,9 @@ function readConfiguration(file: string): string {
 export async function openModel(
   source: ModelSource,
   print?: (text: string) => void,
-  changes: Partial<Pick<SpecificationInput, "host" | "texts" | "hasLargeIntegers">> = {},
+  changes: Partial<
+    Pick<SpecificationInput, "host" | "texts" | "hasLargeIntegers" | "tracksBranches" | "constants" | "overrides">
+  > = {},
 ): Promise<OpenModel> {
   const parse = await loadGrammar();
   return saidWhere(source, () => {

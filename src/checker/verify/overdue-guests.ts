@@ -47,13 +47,17 @@ export class OverdueGuests {
 }
 
 /** Returns the invariants that a report must not show as confirmed, although no step has violated them. */
-export function unconfirmedInvariants({ overdue }: Pick<Examined, "overdue">): readonly string[] {
-  return overdue === undefined ? [] : [invariant];
+export function unconfirmedInvariants(examined: Pick<Examined, "overdue" | "foreign">): readonly string[] {
+  return examined.overdue === undefined ? racedInvariants(examined) : [invariant];
 }
 
 /** Returns the unconfirmed invariants that fail a check, even if nobody has required them. */
-export function failingInvariants({ overdue = [] }: Pick<Examined, "overdue">): readonly string[] {
-  return overdue.some(isFailure) ? [invariant] : [];
+export function failingInvariants(examined: Pick<Examined, "overdue" | "foreign">): readonly string[] {
+  return examined.overdue?.some(isFailure) === true ? [invariant] : racedInvariants(examined);
+}
+
+function racedInvariants({ foreign }: Pick<Examined, "foreign">): readonly string[] {
+  return foreign?.races?.map(({ law }) => law) ?? [];
 }
 
 function isFailure({ mayRunMs }: OverdueGuest): boolean {

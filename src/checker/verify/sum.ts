@@ -1,13 +1,30 @@
 /** Combines the verdicts of several runs, or of several shares of one run. */
 
+import { groupBy } from "../../base/lists.ts";
 import { OverdueGuests } from "./overdue-guests.ts";
-import type { Examined, Exercised, NodeCount, Verdict } from "./verdict.ts";
+import type { Examined, Exercised, NodeCount, SkippedLines, Verdict } from "./verdict.ts";
 
 /** A verdict with the directory or path of its run. */
 export interface RunVerdict {
   readonly run: string;
   readonly verdict: Verdict;
 }
+
+/** The counters of a run of which no line was read. */
+export const nothingExamined: Examined = {
+  runs: 1,
+  lines: 0,
+  steps: 0,
+  nodes: [],
+  groups: {},
+  events: {},
+  invariants: [],
+  properties: [],
+  evaluations: 0,
+  widest: 1,
+  warnings: [],
+  seconds: 0,
+};
 
 /**
  * Returns the verdict for all runs: that of the first run that was not accepted. Its counters include all runs up to
@@ -63,8 +80,34 @@ export function firstOf(shares: readonly Verdict[]): Verdict {
 function foreignOf(verdicts: readonly Verdict[]): Pick<Examined, "foreign"> {
   const [first, ...others] = verdicts.flatMap(({ foreign }) => foreign ?? []);
   if (first === undefined) return {};
+  const all = [first, ...others];
   const untaken = first.untaken.filter((action) => others.every((other) => other.untaken.includes(action)));
-  return { foreign: { ...first, untaken } };
+  const untakenBranches = first.untakenBranches.filter(({ at }) =>
+    others.every((other) => other.untakenBranches.some((branch) => branch.at === at)),
+  );
+  const races = [
+    ...groupBy(
+      all.flatMap((one) => one.races ?? []),
+      ({ law }) => law,
+    ).values(),
+  ].flatMap((some) => some[0] ?? []);
+  const constants = new Map(all.flatMap((one) => one.constants ?? []).map((one) => [`${one.name} ${one.value}`, one]));
+  const skipped = (kind: keyof SkippedLines): number =>
+    all.reduce((total, { mapping }) => total + (mapping?.skipped[kind] ?? 0), 0);
+  return {
+    foreign: {
+      ...first,
+      taken: [...new Set(all.flatMap(({ taken }) => taken))],
+      untaken,
+      untakenBranches,
+      ...(races.length > 0 && { races }),
+      ...("hasTriedAllOrders" in first && { hasTriedAllOrders: all.every((one) => one.hasTriedAllOrders === true) }),
+      ...(constants.size > 0 && { constants: [...constants.values()] }),
+      ...(first.mapping && {
+        mapping: { ...first.mapping, skipped: { json: skipped("json"), text: skipped("text") } },
+      }),
+    },
+  };
 }
 
 function exercisedBy(verdicts: readonly Verdict[]): Exercised {

@@ -87,8 +87,49 @@ export interface ForeignSystem {
   readonly reading: "plain" | "step" | "own-trace";
   /** True if steps of `Unlogged` may come between the lines. */
   readonly hasUnlogged?: boolean;
-  /** The actions of the specification that no step has taken. */
+  /** The actions of the specification that some step has taken, and those that none has. */
+  readonly taken: readonly string[];
   readonly untaken: readonly string[];
+  /** The same for the arms of `IF` and `CASE`, and for the disjuncts of actions. */
+  readonly untakenBranches: readonly UntakenBranch[];
+  /** Present if an order of the lines was searched for. */
+  readonly order?: "interval" | "skew" | "vector-clock";
+  /** Under vector clocks: for each invariant that an allowed order breaks, the first such order. */
+  readonly races?: readonly Race[];
+  /** Under vector clocks: whether the search for races has tried every order. */
+  readonly hasTriedAllOrders?: boolean;
+  /** With a mapping: its file, and the lines that it has skipped. */
+  readonly mapping?: { readonly file: string; readonly skipped: SkippedLines };
+  /** The constants that the lines have given. With several runs, a name may occur with several values. */
+  readonly constants?: readonly VariableText[];
+}
+
+export interface SkippedLines {
+  readonly json: number;
+  readonly text: number;
+}
+
+export interface UntakenBranch {
+  /** `module:line:column` */
+  readonly at: string;
+  readonly kind: string;
+  /** The definition that has it. */
+  readonly within: string;
+  /** Its beginning. */
+  readonly text: string;
+}
+
+export interface Race {
+  readonly law: string;
+  /** The last lines of the order, up to the one that breaks the invariant. */
+  readonly excerpt: readonly WrittenLine[];
+  readonly stateAfter: readonly VariableText[];
+}
+
+/** The next line of a node at the point where a search for an order has stopped. */
+export interface BlockedLine extends WrittenLine {
+  /** Why it cannot follow, as a sentence without a full stop. */
+  readonly why: string;
 }
 
 /** A line of another system. */
@@ -96,6 +137,11 @@ export interface WrittenLine {
   readonly file: string;
   readonly line: number;
   readonly text: string;
+  /** In a finding: the node or thread of the line, and its action, if these are known. */
+  readonly node?: string | undefined;
+  readonly action?: string | undefined;
+  /** The times between which its step may have taken place. Only their differences have a meaning. */
+  readonly interval?: readonly [start: number, end: number] | undefined;
 }
 
 export interface OverdueGuest {
@@ -131,6 +177,8 @@ export interface Finding {
   readonly event?: TraceLine;
   /** For another system, in place of `event` and `context`: the last lines, up to that of the finding. */
   readonly excerpt?: readonly WrittenLine[];
+  /** If no order of the lines was found: the next line of each node after `excerpt`, that of the finding first. */
+  readonly blocked?: readonly BlockedLine[];
   /** The violated invariant or property. */
   readonly law?: string;
   /** The invariant or property that the line violates, with the facts, if the state shows them. */
@@ -183,6 +231,8 @@ export interface Difference {
   readonly within: readonly string[];
   /** The values of its parts. */
   readonly values: readonly { readonly expression: string; readonly value: string }[];
+  /** For an equation of large values: the places at which its sides differ. */
+  readonly contrast?: readonly string[];
 }
 
 export interface VariableText {

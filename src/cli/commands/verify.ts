@@ -9,11 +9,22 @@ import { modelNames } from "../../checker/verify/objects/object-models.ts";
 
 const formats = ["text", "json", "junit", "github"] as const;
 
+const onlyForOtherSystems = [
+  "config",
+  "interval",
+  "mapping",
+  "merge-by",
+  "node-field",
+  "skew",
+  "trust-file-order",
+  "vector-clock",
+] as const;
+
 const onlyForTraces = [
+  ...onlyForOtherSystems,
   "allow-torn",
   "bound",
   "checkpoint",
-  "config",
   "copies",
   "details",
   "follow",
@@ -23,7 +34,6 @@ const onlyForTraces = [
   "jobs",
   "keep-going",
   "lost",
-  "merge-by",
   "require",
   "spec",
 ];
@@ -61,6 +71,8 @@ export default class Verify extends TraceCommand {
     "<%= config.bin %> verify runs/7 --html finding.html",
     "<%= config.bin %> verify --spec Lock.tla trace.jsonl",
     "<%= config.bin %> verify --spec Lock.tla --merge-by clock --follow ./run",
+    "<%= config.bin %> verify --spec Lock.tla --interval start,end --node-field thread run.jsonl",
+    "<%= config.bin %> verify --spec Lock.tla --mapping lock.yaml server.log",
     "<%= config.bin %> verify --history history.edn --model cas-register --html history.html",
   ];
   static override strict = false;
@@ -106,8 +118,8 @@ export default class Verify extends TraceCommand {
     }),
     require: Flags.string({
       description:
-        "Exit with 8 if one of these invariants is not confirmed, or no step could have broken it. --details lists their names.",
-      helpValue: "INVARIANT,...",
+        "Exit with 8 if one of these invariants is not confirmed, or no step could have broken it; or if no step has taken one of these actions. --details lists their names.",
+      helpValue: "NAME,...",
       multiple: true,
       multipleNonGreedy: true,
     }),
@@ -118,7 +130,30 @@ export default class Verify extends TraceCommand {
     }),
     "trust-file-order": Flags.boolean({
       description: "With --merge-by: keep the order of a file in which that field goes back. [default: undecided]",
-      dependsOn: ["merge-by"],
+    }),
+    skew: Flags.string({
+      description:
+        "With --merge-by: search for an order, in which lines may change places if their times differ by at most this much. It is a number in the unit of the field, or for times of ISO 8601 a duration such as 5ms.",
+      helpValue: "AMOUNT",
+    }),
+    interval: Flags.string({
+      description: "With --spec FILE.tla: search for an order. Each step took place between the times in these fields.",
+      helpValue: "START,END",
+    }),
+    "vector-clock": Flags.string({
+      description:
+        "With --spec FILE.tla: search for an order that the vector clocks in this field allow, and for races.",
+      helpValue: "FIELD",
+    }),
+    "node-field": Flags.string({
+      description:
+        "With --spec FILE.tla: the field that names the node or thread, whose lines keep their order. [default: node]",
+      helpValue: "FIELD",
+    }),
+    mapping: Flags.string({
+      description:
+        "With --spec FILE.tla: a YAML file that says which lines of a log count, and what their fields mean.",
+      helpValue: "FILE",
     }),
     metrics: Flags.custom<string>({ parse: async (text) => metricsAddress(text) })({
       description:
@@ -186,18 +221,25 @@ export default class Verify extends TraceCommand {
       refuseTogether("spec FILE.tla", flags, onlyForClusters);
       if (flags.follow) refuseTogether("follow", flags, ["keep-going"]);
       const { runForeignVerification } = await import("../checks/foreign-verification.ts");
+      const { orderOf } = await import("../checks/order-flags.ts");
+      const { mapping, order } =
+        flags.mapping === undefined ? {} : (await import("../checks/mapping-file.ts")).readMapping(flags.mapping);
+      const ordering = orderOf(flags, order);
+      if (flags["trust-file-order"] && ordering.mergeBy === undefined)
+        throw new UserError("INVALID_ARGUMENT", "--trust-file-order needs --merge-by, without --skew");
       return runForeignVerification({
         ...flags,
+        ...ordering,
+        mapping,
         spec: flags.spec,
         paths: argv as string[],
         required,
-        mergeBy: flags["merge-by"],
         trustFileOrder: flags["trust-file-order"],
         allowTorn: flags["allow-torn"],
         keepGoing: flags["keep-going"],
       });
     }
-    const foreign = (["config", "merge-by"] as const).find((name) => flags[name] !== undefined);
+    const foreign = onlyForOtherSystems.find((name) => flags[name] !== undefined && flags[name] !== false);
     if (foreign !== undefined)
       throw new UserError("INVALID_ARGUMENT", `--${foreign} is for the traces of another system`, {
         next: "Name its specification with --spec FILE.tla.",

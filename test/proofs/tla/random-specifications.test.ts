@@ -74,6 +74,13 @@ test.each(Array.from({ length: count }, (_, index) => (seed + index * 7919) % 2 
           JSON.stringify(interpreted).replaceAll(/"\/[^"]*t\.jsonl/g, ""),
         );
         expect(generated!.kind).not.toBe("undecided");
+        // A search for an order believes the generated code when it finds no step.
+        const evidence = { kind: "skew", field: "at", skew: 0, hasUnit: false } as const;
+        const searched = checkers[0]!(
+          lines.map((line, at) => ({ ...line, at })),
+          { evidence },
+        );
+        expect([searched.kind, searched.steps]).toEqual([generated!.kind, generated!.steps]);
         return generated!.kind === "accepted" ? 0 : generated!.line;
       };
     };

@@ -18,7 +18,7 @@ import {
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { lockTutorial, saveLockFiles } from "../../lock-tutorial.ts";
+import { lockTutorial, mutexTutorial, saveLockFiles, saveMutexFiles } from "../../lock-tutorial.ts";
 import { blocksIn, commandsIn, root, textOf } from "../../manual.ts";
 import { missingProgram, skipWithout } from "../../optional-programs.ts";
 import { samplePath } from "../../samples/sample-path.ts";
@@ -143,10 +143,11 @@ function patternOf(shown: readonly string[]): RegExp {
 
 const withPython = step.skipIf(missingProgram("python3") !== null);
 
-withPython("the tutorial about another system prints what it shows", () => {
+withPython("the tutorials about other systems print what they show", () => {
   saveLockFiles(project);
-  const commands = blocksIn(lockTutorial, "console").flatMap(commandsIn);
-  expect(commands.filter(({ line }) => line.startsWith("blixard verify"))).toHaveLength(2);
+  saveMutexFiles(project);
+  const commands = [lockTutorial, mutexTutorial].flatMap((page) => blocksIn(page, "console")).flatMap(commandsIn);
+  expect(commands.filter(({ line }) => line.startsWith("blixard verify"))).toHaveLength(5);
   for (const { line, output } of commands) {
     const { status, stdout, stderr } = shell(`PATH=$PWD/tools/node_modules/.bin:$PATH\n${line}`);
     expect(status, stderr).toBe(Number(/# exits with (\d)/.exec(line)?.[1] ?? 0));

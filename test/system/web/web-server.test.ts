@@ -226,3 +226,25 @@ test.skipIf(!hasBrowser)("the report about another system has its lines and stat
   await tab.sees(/^Grant of r1$/, "#details h2");
   await tab.sees("r1 :> Nil", "#details");
 });
+
+test.skipIf(!hasBrowser)(
+  "the report about concurrent lines draws their intervals, and has each next line",
+  async () => {
+    const lines = [
+      grant("r1", "c1", { node: "r1", start: 1, end: 2 }),
+      acquire("c1", { node: "c1", start: 0, end: 4 }),
+      grant("r2", "c1", { node: "r2", start: 5, end: 6 }),
+    ];
+    const directory = directoryWith({ "t.jsonl": lines });
+    const report = join(directory, "finding.html");
+    await run.cli(["verify", "--spec", lock, "--interval", "start,end", join(directory, "t.jsonl"), "--html", report]);
+    const tab = await open(wide, pathToFileURL(report).href);
+    await tab.sees("c1 Acquire", ".row.bad.chosen");
+    const heights = await Promise.all(
+      (await tab.page.locator(".interval").all()).map((bar) => bar.getAttribute("height")),
+    );
+    expect(heights.map((height) => Math.round(Number(height) / 24))).toEqual([2, 2, 1]);
+    await tab.page.locator(".row", { hasText: "r2 Grant" }).click();
+    await tab.sees(/It cannot follow either: it comes after .*t\.jsonl:2/, "#details");
+  },
+);

@@ -4,7 +4,7 @@ import { Interval } from "../values/finite-set.ts";
 import { RuleSet } from "../values/lazy-set.ts";
 import type { BuiltinModule } from "../module-loader.ts";
 import type { Builtin } from "../compile/scope.ts";
-import type { SetValue, Value } from "../values/value-kinds.ts";
+import { digitsOf, isLargeInteger, type SetValue, type Value } from "../values/value-kinds.ts";
 import { printShort } from "../values/value-print.ts";
 
 /** Makes an operator whose parameters are all values. */
@@ -18,6 +18,11 @@ export function integer(value: Value): number {
   throw new Fault(`an integer expected, but the value is ${printShort(value)}`);
 }
 
+function comparable(value: Value): number | bigint {
+  const digits = digitsOf(value);
+  return digits === undefined ? integer(value) : BigInt(digits);
+}
+
 /** Divides and rounds down, so that `a = b * (a \div b) + a % b` with `a % b` in 0 .. b-1. */
 function divide(a: number, b: number): number {
   if (b === 0) throw new Fault("division by zero");
@@ -29,8 +34,8 @@ function modulo(a: number, b: number): number {
   return ((a % b) + b) % b;
 }
 
-const isInteger = (value: Value): boolean => typeof value === "number";
-const naturalSet: SetValue = new RuleSet("Nat", (value) => typeof value === "number" && value >= 0, "number");
+const isInteger = (value: Value): boolean => typeof value === "number" || isLargeInteger(value);
+const naturalSet: SetValue = new RuleSet("Nat", (value) => isInteger(value) && comparable(value) >= 0, "number");
 const integerSet: SetValue = new RuleSet("Int", isInteger, "number");
 const realSet: SetValue = new RuleSet("Real", isInteger, "number");
 
@@ -51,10 +56,10 @@ export function arithmeticModules(largest: number): Readonly<Record<string, Buil
     plain("-", 2, (a: Value, b: Value) => exact(integer(a) - integer(b))),
     plain("*", 2, (a: Value, b: Value) => exact(integer(a) * integer(b))),
     plain("^", 2, (a: Value, b: Value) => power(integer(a), integer(b))),
-    plain("<", 2, (a: Value, b: Value) => integer(a) < integer(b)),
-    plain(">", 2, (a: Value, b: Value) => integer(a) > integer(b)),
-    plain("\\leq", 2, (a: Value, b: Value) => integer(a) <= integer(b)),
-    plain("\\geq", 2, (a: Value, b: Value) => integer(a) >= integer(b)),
+    plain("<", 2, (a: Value, b: Value) => comparable(a) < comparable(b)),
+    plain(">", 2, (a: Value, b: Value) => comparable(a) > comparable(b)),
+    plain("\\leq", 2, (a: Value, b: Value) => comparable(a) <= comparable(b)),
+    plain("\\geq", 2, (a: Value, b: Value) => comparable(a) >= comparable(b)),
     plain("..", 2, (a: Value, b: Value) => Interval.of(integer(a), integer(b))),
     plain("\\div", 2, (a: Value, b: Value) => divide(integer(a), integer(b))),
     plain("%", 2, (a: Value, b: Value) => modulo(integer(a), integer(b))),

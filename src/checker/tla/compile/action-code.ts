@@ -5,6 +5,7 @@ import type { Loaded } from "../load.ts";
 import type { Level } from "./mentions.ts";
 import { FrameLayout, newFrame, type Frame } from "./registers.ts";
 import { Dependencies, type Operator } from "./scope.ts";
+import type { SourceLocation } from "../values/fault.ts";
 import type { Value } from "../values/value-kinds.ts";
 import type { Watch } from "./watch.ts";
 
@@ -19,6 +20,7 @@ export interface CompiledAction {
 export interface Followers {
   readonly watch?: Watch;
   readonly labels?: Labels;
+  readonly trail?: SourceLocation[];
 }
 
 /** Compiles the actions of one specification, each once. */
@@ -41,7 +43,7 @@ export class ActionCodes {
     return compiled;
   }
 
-  compile(name: string, arity: number, mode: Level, { watch, labels }: Followers): CompiledAction {
+  compile(name: string, arity: number, mode: Level, { watch, labels, trail }: Followers): CompiledAction {
     const operator =
       labels === undefined ? this.#loaded.find(name, arity) : this.#behind(this.#loaded.find(name, arity));
     const { definition, home } = operator;
@@ -56,6 +58,7 @@ export class ActionCodes {
         mode,
         watch: watch ?? null,
         labels: labels ?? null,
+        trail,
         inlining: [definition],
         procedures: new Map(),
       };

@@ -1,3 +1,4 @@
+import { onTrail } from "./branch-trail.ts";
 import { compileAssignment, compileKept, type ActionPlan } from "./compile-assign.ts";
 import { compileSome, compileEvery } from "./compile-branches.ts";
 import { aliasedCall, resolve } from "./compile-apply.ts";
@@ -24,6 +25,16 @@ type Kind<K extends Expression["kind"]> = Extract<Expression, { kind: K }>;
  * inlined, so that variables can be passed as parameters, and all code shares one frame.
  */
 export function compileAction(node: Expression, scope: Scope, then: Run, plan: ActionPlan): Run {
+  const run = compileStep(node, scope, then, plan);
+  return plan.trail === undefined ? run : onTrail(plan.trail, node.inBranches ?? [], run);
+}
+
+function compileBranch(node: Expression, scope: Scope, then: Run, plan: ActionPlan): Run {
+  const run = compileAction(node, scope, then, plan);
+  return plan.trail === undefined ? run : onTrail(plan.trail, [node.at], run);
+}
+
+function compileStep(node: Expression, scope: Scope, then: Run, plan: ActionPlan): Run {
   if (!mentions(node, scope, plan.mode) && plan.watch?.enters(node, scope) !== true)
     return compileGuard(node, scope, then, plan);
   switch (node.kind) {
@@ -63,13 +74,21 @@ export function compileGuard(node: Expression, scope: Scope, then: Run, plan: Ac
   const { watch } = plan;
   if (watch === null) return (frame) => truth(code(frame), at) && then(frame);
   const probe = watch.probe(node, scope);
+  const cases = watch.isThorough ? compileAlternatives(node, scope, plan) : undefined;
   return (frame) => {
-    if (!truth(code(frame), at)) return watch.failed(probe, frame);
+    if (!truth(code(frame), at))
+      return cases === undefined ? watch.failed(probe, frame) : watch.among(probe, frame, cases);
     watch.passed();
     const stop = then(frame);
     watch.left();
     return stop;
   };
+}
+
+/** Compiles the cases of a `\/` or an `\E` that is known to be false, so that a watch sees how far each one gets. */
+function compileAlternatives(node: Expression, scope: Scope, plan: ActionPlan): Run | undefined {
+  if (node.kind === "junction" && !node.and) return compileAny(node.items, scope, () => false, plan);
+  return node.kind === "quantifier" && !node.every ? compileSome(node, scope, () => false, plan) : undefined;
 }
 
 function compileAll(items: readonly Expression[], scope: Scope, then: Run, plan: ActionPlan): Run {
@@ -79,7 +98,7 @@ function compileAll(items: readonly Expression[], scope: Scope, then: Run, plan:
 function compileAny(items: readonly Expression[], scope: Scope, then: Run, plan: ActionPlan): Run {
   const { labels } = plan;
   const runs = items.map((item) => {
-    const run = compileAction(item, scope, then, plan);
+    const run = compileBranch(item, scope, then, plan);
     return labels === null ? run : (frame: Frame) => labels.among(item.at, () => run(frame));
   });
   return (frame) => {
@@ -98,16 +117,16 @@ export function emptied(slots: readonly number[], body: Run): Run {
 
 function compileChoice(node: Kind<"if">, scope: Scope, then: Run, plan: ActionPlan): Run {
   const test = compileExpression(node.test, scope);
-  const yes = compileAction(node.yes, scope, then, plan);
-  const no = compileAction(node.no, scope, then, plan);
+  const yes = compileBranch(node.yes, scope, then, plan);
+  const no = compileBranch(node.no, scope, then, plan);
   const { at } = node.test;
   return (frame) => (truth(test(frame), at) ? yes(frame) : no(frame));
 }
 
 function compileCases(node: Kind<"case">, scope: Scope, then: Run, plan: ActionPlan): Run {
   const arm = compileArms(node, scope);
-  const runs = node.arms.map((one) => compileAction(one.value, scope, then, plan));
-  const other = node.other === null ? noArm(node) : compileAction(node.other, scope, then, plan);
+  const runs = node.arms.map((one) => compileBranch(one.value, scope, then, plan));
+  const other = node.other === null ? noArm(node) : compileBranch(node.other, scope, then, plan);
   return (frame) => {
     const number = arm(frame);
     return (number < 0 ? other(frame) : runs[number]!(frame)) === true;

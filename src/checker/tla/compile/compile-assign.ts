@@ -13,6 +13,7 @@ import type { Registers } from "./registers.ts";
 import type { Operator, Scope } from "./scope.ts";
 import type { Expression, OperatorDefinition } from "../parse/syntax.ts";
 import type { Value } from "../values/value-kinds.ts";
+import type { SourceLocation } from "../values/fault.ts";
 import type { Watch } from "./watch.ts";
 
 /** Options and shared state for the compilation of one action. */
@@ -24,6 +25,8 @@ export interface ActionPlan {
   readonly watch: Watch | null;
   /** Records which action each branch belongs to, or null. */
   readonly labels: Labels | null;
+  /** Gets the places of the branches that the search is in (`branch-trail.ts`). */
+  readonly trail?: SourceLocation[] | undefined;
   /** The operators whose bodies are being inlined, to detect recursion. */
   readonly inlining: readonly OperatorDefinition[];
   /** Recursive actions that are already compiled, for each instance, by the variables that they get as arguments. */

@@ -26,7 +26,7 @@ function partsOf(node: Quantifier, scope: Scope, plan: ActionPlan): Parts {
   const end = items.findIndex((item) => !free(item));
   if (end < 0 || node.bounds.length === 0) return { before: [], value: undefined, body: node.body };
   const rest = items.slice(end);
-  const body: Expression = end === 0 ? node.body : { kind: "junction", and: true, items: rest, at: node.body.at };
+  const body: Expression = end === 0 ? node.body : { ...node.body, kind: "junction", and: true, items: rest };
   return { before: items.slice(0, end), value: soleValue(node, rest[0], free), body };
 }
 

@@ -21,10 +21,20 @@ export function compileJunction(node: Kind<"junction">, scope: Scope): Code {
   };
 }
 
+function compileArm(node: Expression, scope: Scope): Code {
+  const code = compileExpression(node, scope);
+  const { compilation } = scope;
+  if (!compilation.tracksBranches) return code;
+  return (frame) => {
+    compilation.trail?.push(node.at);
+    return code(frame);
+  };
+}
+
 export function compileIf(node: Kind<"if">, scope: Scope): Code {
   const test = compileExpression(node.test, scope);
-  const yes = compileExpression(node.yes, scope);
-  const no = compileExpression(node.no, scope);
+  const yes = compileArm(node.yes, scope);
+  const no = compileArm(node.no, scope);
   const { at } = node.test;
   return (frame) => (truth(test(frame), at) ? yes(frame) : no(frame));
 }
@@ -34,8 +44,8 @@ export function compileIf(node: Kind<"if">, scope: Scope): Code {
  */
 export function compileCase(node: Kind<"case">, scope: Scope): Code {
   const arm = compileArms(node, scope);
-  const values = node.arms.map((one) => compileExpression(one.value, scope));
-  const other = node.other === null ? noArm(node) : compileExpression(node.other, scope);
+  const values = node.arms.map((one) => compileArm(one.value, scope));
+  const other = node.other === null ? noArm(node) : compileArm(node.other, scope);
   return (frame) => {
     const number = arm(frame);
     return number < 0 ? other(frame) : values[number]!(frame);

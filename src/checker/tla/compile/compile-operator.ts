@@ -94,14 +94,15 @@ function calleeFrame(compiled: CompiledOperator, frame: Frame, steps: number): F
  * does not change.
  */
 function keptValue(operator: Operator, compiled: CompiledOperator): Code {
-  const { registers } = operator.home.compilation;
+  const { compilation } = operator.home;
+  const { registers } = compilation;
   let constant: Value | undefined;
   let kept: Value | undefined;
   let keptFor: unknown;
   return () => {
     if (constant !== undefined) return constant;
     const inState = registers.stable && !registers.elsewhere;
-    if (inState && keptFor === registers.now && kept !== undefined) {
+    if (inState && compilation.trail === undefined && keptFor === registers.now && kept !== undefined) {
       registers.reads += 1;
       return kept;
     }

@@ -100,6 +100,9 @@ export interface Compilation {
   dependencies: Dependencies;
   /** Replacements of definitions by the configuration, by `identity`. */
   readonly replaced: Map<unknown, Replacement>;
+  /** Whether `IF` and `CASE` add their arms to `trail`, which exists while a step is repeated (`branch-trail.ts`). */
+  readonly tracksBranches: boolean;
+  trail?: SourceLocation[] | undefined;
   /** Makes the scope of an instance. The module loader sets this function. */
   instantiate(definition: InstanceDefinition, scope: Scope, frame: FrameLayout | null): Scope;
 }

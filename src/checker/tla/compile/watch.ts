@@ -5,7 +5,7 @@ import type { Code, Frame } from "./registers.ts";
 import type { Scope } from "./scope.ts";
 import type { Expression } from "../parse/syntax.ts";
 import type { Value } from "../values/value-kinds.ts";
-import { visitParts } from "../parse/walk.ts";
+import { argumentsOf, visitParts } from "../parse/walk.ts";
 
 /** A conjunct that was false, with its context. */
 export interface Failure {
@@ -24,12 +24,16 @@ export interface Failure {
     readonly value: Value | undefined;
     readonly error?: string;
   }[];
+  /** For an equation: its two sides. `isWritten`: the right one is as a line has written it. */
+  readonly sides?: { readonly left: Value; readonly right: Value; readonly isWritten?: boolean } | undefined;
 }
 
 /** The parts to evaluate if a conjunct fails. */
 export interface Probe {
   readonly at: SourceLocation;
   readonly parts: readonly Part[];
+  /** The two sides of an equation. */
+  readonly sides: readonly (Code | undefined)[];
 }
 
 interface Part {
@@ -50,8 +54,8 @@ export class Watch {
   readonly isThorough: boolean;
 
   /**
-   * A thorough watch also looks into a false condition: it finds the conjunct in it, and the element of a `\A`. It
-   * reports an `\E` over an empty set, too.
+   * A thorough watch also looks into a false condition: it finds the conjunct in it, the element of a `\A`, and the
+   * nearest case of an `\E` or a `\/`. It reports an `\E` over an empty set, too.
    */
   constructor(isThorough = false) {
     this.isThorough = isThorough;
@@ -76,9 +80,10 @@ export class Watch {
         text: `${textAt(node.body.at)}'`,
         code: compileExpression({ kind: "prime", body: node.body, at }, scope),
       };
-      return { at, parts: [now, next] };
+      return { at, parts: [now, next], sides: [now.code, next.code] };
     }
-    return { at, parts: [...decisiveParts(node, scope), ...partsOfDefinition(node, scope)] };
+    const sides = argumentsOf(node, "=").map((side) => tryCompile(side, scope));
+    return { at, parts: [...decisiveParts(node, scope), ...partsOfDefinition(node, scope)], sides };
   }
 
   failed(probe: Probe, frame: Frame): boolean {
@@ -87,6 +92,7 @@ export class Watch {
     if (this.#failures.length >= mostFailures && last !== undefined && last.progress >= this.#progress) return false;
     const { at } = probe;
     const values = probe.parts.map(({ text, code }) => evaluatePart(text, code, frame));
+    const [left, right] = probe.sides.map((code) => code && evaluatePart("", code, frame).value);
     this.#failures.push({
       path: this.#path,
       conjunct: textAt(at),
@@ -95,10 +101,19 @@ export class Watch {
       column: at.column,
       progress: this.#progress,
       values,
+      sides: left === undefined || right === undefined ? undefined : { left, right },
     });
     this.#failures.sort((a, b) => b.progress - a.progress);
     if (this.#failures.length > mostFailures) this.#failures.pop();
     return false;
+  }
+
+  /** Runs the cases of a false `\/` or `\E`. The condition itself counts if none of them names a false part. */
+  among(probe: Probe, frame: Frame, cases: (frame: Frame) => boolean): boolean {
+    const { tried } = this;
+    const text = textAt(probe.at);
+    this.within(text.startsWith("\\E") ? (text.split(":")[0] ?? "").trim() : "\\/", () => cases(frame));
+    return this.tried === tried && this.failed(probe, frame);
   }
 
   passed(): void {

@@ -100,9 +100,10 @@ export class Program implements Generator {
     };
   }
 
-  /** Returns the next state if the action can be taken in exactly one way. */
-  successor(action: Generated, args: Values, now: Values): Values | undefined {
-    if (this.evaluate(action, args, now, cells(now.length)) !== true) return undefined;
+  /** Returns the next state if the action can be taken in exactly one way, and false if in none. */
+  successor(action: Generated, args: Values, now: Values): Values | false | undefined {
+    const isTaken = this.evaluate(action, args, now, cells(now.length));
+    if (isTaken !== true) return isTaken === false ? false : undefined;
     const { next } = this.#registers;
     for (let index = 0; index < now.length; index++) if (next[index] === undefined) return undefined;
     return next as Values;

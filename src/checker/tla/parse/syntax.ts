@@ -60,7 +60,11 @@ interface Placed {
 }
 
 /** An expression. `apply` is any use of a name or operator symbol, prefix, infix or postfix, with its arguments. */
-export type Expression = Placed & { readonly label?: Label } & (
+export type Expression = Placed & {
+  readonly label?: Label;
+  /** In a relation that is cut down to one action: the places of the branches that this expression has replaced. */
+  readonly inBranches?: readonly SourceLocation[];
+} & (
     | { readonly kind: "literal"; readonly value: number | string | boolean }
     | {
         readonly kind: "apply";

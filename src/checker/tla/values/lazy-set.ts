@@ -4,7 +4,7 @@ import { FiniteSet, Interval } from "./finite-set.ts";
 import { settled } from "./lazy-function.ts";
 import { functionOf, functionOver } from "./mapping.ts";
 import { Sequence } from "./sequence.ts";
-import { FunctionValue, isLargeInteger, ModelValue, SetValue, type Value } from "./value-kinds.ts";
+import { FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.ts";
 
 /** Returns a random number in 0 .. `below` - 1. */
 export type Chance = (below: number) => number;
@@ -75,8 +75,6 @@ export class RuleSet extends DescribedSet {
 
   override contains(value: Value): boolean {
     if (this.#rule(value)) return true;
-    if (this.#kind === "number" && isLargeInteger(value))
-      throw new Fault(`an integer beyond 2^53 cannot be compared with the elements of ${this.#text}`);
     const isComparable = this.#kind === undefined || typeof value === this.#kind || value instanceof ModelValue;
     if (isComparable || !isStrict()) return false;
     throw new Fault(`a value of another kind cannot be compared with the elements of ${this.#text}`);

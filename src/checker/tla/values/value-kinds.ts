@@ -28,9 +28,14 @@ export class ModelValue {
 
 const beyondRange = " (beyond 2^53)";
 
-/** Stands for an integer of a JSON file that is too large. Only its equality is known. */
+/** Stands for an integer of a JSON file that is too large. It can be compared, and is refused in arithmetic. */
 export function largeInteger(digits: string): ModelValue {
   return ModelValue.of(digits + beyondRange);
+}
+
+/** Returns undefined if the value is no large integer. */
+export function digitsOf(value: Value): string | undefined {
+  return isLargeInteger(value) ? (value as ModelValue).name.slice(0, -beyondRange.length) : undefined;
 }
 
 export function isLargeInteger(value: Value): boolean {

@@ -13,7 +13,7 @@ import { settled } from "./lazy-function.ts";
 import { boundOf, DescribedSet, FunctionSet } from "./lazy-set.ts";
 import { functionOf, functionOver } from "./mapping.ts";
 import { Sequence } from "./sequence.ts";
-import { FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.ts";
+import { digitsOf, FunctionValue, ModelValue, SetValue, type Value } from "./value-kinds.ts";
 import { printShort } from "./value-print.ts";
 
 /** What `null` becomes if the configuration has no model value for it. */
@@ -25,30 +25,51 @@ const mostReadings = 4096;
 /** A set that is defined by a rule is enumerated only up to this size. */
 const mostEnumerated = 100_000;
 
+const recordParts = new WeakSet<FunctionValue>();
+
+/** Returns a written value that fits each record with these fields, whatever other fields it has. */
+export function recordPart(fields: ReadonlyMap<string, Value>): Value {
+  const keys = [...fields.keys()].sort(compare);
+  const part = functionOf(
+    keys,
+    keys.map((key) => fields.get(key)!),
+  );
+  recordParts.add(part);
+  return part;
+}
+
 export function fits(written: Value, actual: Value): boolean {
   if (written === actual) return true;
   if (!(written instanceof FunctionValue)) {
     const name = nameOf(actual);
     return name !== undefined && (written === writtenNull ? nullNames.test(name) : nameOf(written) === name);
   }
+  if (recordParts.has(written))
+    return actual instanceof FunctionValue && written.keys().every((key) => fitsAt(written, actual, key));
   if (actual instanceof SetValue) return written instanceof Sequence && fitsSet(written.toArray(), actual);
   if (!(actual instanceof FunctionValue) || written.size !== actual.size) return false;
-  const fitsAt = (key: Value): boolean => {
-    const image = imageAt(actual, key);
-    return image !== undefined && fits(written.get(key)!, image);
-  };
-  return written.keys().every(fitsAt) || (written instanceof Sequence && fitsPairs(written.toArray(), actual));
+  if (written.keys().every((key) => fitsAt(written, actual, key))) return true;
+  return written instanceof Sequence && fitsPairs(written.toArray(), actual);
+}
+
+function fitsAt(written: FunctionValue, actual: FunctionValue, key: Value): boolean {
+  const image = imageAt(actual, key);
+  return image !== undefined && fits(written.get(key)!, image);
 }
 
 /** Returns the value of `f` at a written key. A key that looks like a number or a model value may be a string. */
 export function imageAt(f: FunctionValue, key: Value): Value | undefined {
-  return f.get(key) ?? f.get(key instanceof ModelValue ? key.name : String(key));
+  return f.get(key) ?? f.get(digitsOf(key) ?? nameOf(key) ?? String(key));
 }
 
 /** Returns the elements of `set` that `written` fits. The set may be infinite. */
 export function elementsLike(written: Value, set: SetValue): readonly Value[] {
-  if (set.contains(written)) return [written];
+  const isPart = written instanceof FunctionValue && recordParts.has(written);
+  if (!isPart && set.contains(written)) return [written];
   const isSmall = set.finite && (!(set instanceof DescribedSet) || boundOf(set) <= mostEnumerated);
+  if (isPart && !isSmall)
+    throw new Fault(`the other fields of ${printShort(written)} cannot be inferred from so large a set`);
+  if (isPart) return set.elements().filter((element) => fits(written, element));
   if (set instanceof FunctionSet && set.from.finite) return functionsLike(written, set);
   if (set instanceof DescribedSet) {
     let tried = 0;

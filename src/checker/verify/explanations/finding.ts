@@ -1,4 +1,5 @@
 import { FunctionValue, printValue, type Value } from "../../tla/values/values.ts";
+import { contrast } from "../../tla/values/value-contrast.ts";
 import type { State } from "../../tla/search/state.ts";
 import type { Failure } from "../../tla/compile/watch.ts";
 import type { TraceLine } from "../../../trace/event.ts";
@@ -24,6 +25,9 @@ const mostCharacters = 4000;
 
 /** Maximum length of a value where many lines are shown. */
 export const mostCharactersOfMany = 600;
+
+/** Two values with fewer characters are compared by eye. */
+const shortestContrasted = 120;
 
 /** The line at which the checker stopped. */
 export interface Stop {
@@ -129,7 +133,14 @@ function refused(
 }
 
 export function difference(failure: Failure): Difference {
+  const { sides } = failure;
+  const isLarge =
+    sides !== undefined &&
+    [sides.left, sides.right].every((side) => typeof side === "object") &&
+    printValue(sides.left).length + printValue(sides.right).length > shortestContrasted;
+  const places = isLarge ? contrast(sides.left, sides.right, sides.isWritten) : [];
   return {
+    ...(places.length > 0 && { contrast: places }),
     at: `${failure.module}:${failure.line}`,
     conjunct: failure.conjunct,
     within: failure.path,

@@ -6,7 +6,8 @@ import { printShort } from "../../tla/values/value-print.ts";
 import { brokenState, difference, mostDifferences, type Reason, stateText } from "../explanations/finding.ts";
 import type { Objection } from "../group-checker.ts";
 import type { Formula, Formulas } from "../invariants.ts";
-import type { Difference, Explanation } from "../verdict.ts";
+import { TraceFault } from "../../../trace/fault.ts";
+import type { Difference, Examined, Explanation, Finding, RejectionCode, Verdict } from "../verdict.ts";
 import { attempt } from "./attempt.ts";
 import { falseConditions } from "./foreign-specification.ts";
 import type { Claim } from "./line-claims.ts";
@@ -38,7 +39,7 @@ export function refusal(
     .sort((one, other) => progress(other.failures) - progress(one.failures));
   const differences = differencesOf(failures);
   const where = states.length <= 1 ? "" : ` in any of the ${states.length} states that explain the lines before it`;
-  const law = differences[0]?.within.at(-1) ?? module;
+  const law = differences[0]?.within.findLast((name) => !name.startsWith("\\")) ?? module;
   return {
     what: `${module} does not allow ${step}${where}`,
     ...explanationOf(law, differences),
@@ -96,4 +97,34 @@ function explanationOf(law: string, [first]: readonly Difference[]): { readonly 
   const values = outermost.map(({ expression, value }) => `${expression} is ${value}`).join(", ");
   const sentence = `${law}: ${first.conjunct} is false${values === "" ? "" : `, where ${values}`}.`;
   return { explanation: { law, node: "", vms: [], sentence } };
+}
+
+/** The reason of a verdict, without its line. */
+export type Judgement = Reason & ({ readonly kind: "rejected"; readonly code: RejectionCode } | { kind: "undecided" });
+
+export function emptyTrace(path: string): TraceFault {
+  const next =
+    "Check that the program writes its trace there, and flushes it. In a directory, name it *.jsonl or *.ndjson, or with a mapping *.log.";
+  return new TraceFault("TRACE_EMPTY", path, 0, "there is no line, so nothing was checked", next);
+}
+
+export function faultOf({ code, file, line, what, place: { next } }: TraceFault, examined: Examined): Verdict {
+  const reason = { what, ...(next !== undefined && { next }), ...noState };
+  return { kind: "rejected", code: code as RejectionCode, ...examined, ...nowhere, file, line, ...reason };
+}
+
+export const noState = { differences: [], stateBefore: [], stateAfter: [] };
+
+/** The parts of a finding that only the traces of blixard have, or that the caller adds. */
+export const nowhere: Pick<Finding, "context" | "after" | "states"> = { context: [], after: [], states: [] };
+
+export function unevaluated(message: string, state: State | undefined): Judgement {
+  return {
+    kind: "undecided",
+    what: `the specification gives this step no value: ${message}`,
+    next: "Check that expression and the line. A value from an infinite set cannot be inferred, so the line must have it.",
+    differences: [],
+    stateBefore: stateText(state),
+    stateAfter: [],
+  };
 }

@@ -9,7 +9,9 @@ import { type ModelSource, readModel } from "../model-source.ts";
 import { runTask, startThread } from "../thread-task.ts";
 import { type RunVerdict, summed } from "../sum.ts";
 import type { Verdict } from "../verdict.ts";
-import { emptyTrace, type ForeignCheckOptions } from "./foreign-check.ts";
+import type { ForeignCheckOptions } from "./run-steps.ts";
+import { emptyTrace } from "./foreign-finding.ts";
+import { isItf } from "./itf-trace.ts";
 import { type ForeignRun, foreignRuns } from "./run-files.ts";
 import { readsOwnTrace } from "./own-trace.ts";
 
@@ -20,7 +22,6 @@ export interface ForeignOptions extends ForeignCheckOptions {
   readonly paths: readonly string[];
   readonly interpret?: boolean;
   readonly keepGoing?: boolean;
-  readonly required?: readonly string[];
 }
 
 export interface ForeignListeners {
@@ -63,13 +64,35 @@ export async function verifyForeignRuns(
   const verdict = summed(runs, (performance.now() - startedMs) / 1000);
   const rest = found.slice(runs.length).map(({ root }) => root);
   if (!isComplete) return { verdict, runs, unjudged: rest };
-  const isSplit = found.length > 1 && options.mergeBy === undefined && !isForTlc;
+  const isSplit =
+    found.length > 1 && !isMerged(options) && !isForTlc && !found.every(({ files }) => files.every(isItf));
   const next = "Each file was checked as a run of its own. If they belong to one run, give --merge-by.";
   const advised = isSplit && verdict.kind === "rejected" && verdict.code === "TRACE_REFUSED";
   return { verdict: advised ? { ...verdict, next } : verdict, runs, unchecked: rest };
 }
 
-function runsOf({ spec, paths, mergeBy, follow = false }: ForeignOptions, isForTlc: boolean): readonly ForeignRun[] {
+function isMerged({ mergeBy, evidence }: ForeignOptions): boolean {
+  return mergeBy !== undefined || evidence !== undefined;
+}
+
+function runsOf(options: ForeignOptions, isForTlc: boolean): readonly ForeignRun[] {
+  const { spec, paths, mergeBy, evidence, mapping, follow = false } = options;
+  if (isForTlc && (evidence !== undefined || mapping !== undefined))
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      `${spec} reads its trace by itself, so it gets no mapping and no other order`,
+      {
+        next: "Leave out the flag, or name the specification that this one extends.",
+      },
+    );
+  if (follow && evidence !== undefined)
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      "--follow cannot search for an order, because a later line may belong anywhere",
+      {
+        next: "Check the files when the program has ended.",
+      },
+    );
   if (isForTlc && (follow || mergeBy !== undefined))
     throw new UserError(
       "INVALID_ARGUMENT",
@@ -83,7 +106,13 @@ function runsOf({ spec, paths, mergeBy, follow = false }: ForeignOptions, isForT
     throw new UserError("INVALID_ARGUMENT", `verify needs traces to check against ${spec}`, {
       next: "Name files of JSON lines, or directories with them.",
     });
-  const runs = foreignRuns(paths, mergeBy !== undefined || follow);
+  const runs = foreignRuns(paths, isMerged(options) || follow, mapping !== undefined);
+  const itf =
+    isMerged(options) || follow || mapping !== undefined ? runs.flatMap(({ files }) => files).find(isItf) : undefined;
+  if (itf !== undefined)
+    throw new UserError("INVALID_ARGUMENT", `${itf} is in ITF, which has one whole run in its order`, {
+      next: "Check it without a mapping, --follow and the flags about order.",
+    });
   // Without a file, such a specification would read its default trace.
   const empty = isForTlc ? runs.find(({ files }) => files.length === 0) : undefined;
   if (empty !== undefined) throw emptyTrace(empty.root);

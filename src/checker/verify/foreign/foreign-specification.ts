@@ -6,16 +6,23 @@ import type { Failure } from "../../tla/compile/watch.ts";
 import type { NamedActions } from "../../tla/named-actions.ts";
 import { checksOf } from "../../tla/search/checks.ts";
 import { type Outcome, type Specification, type State, TlaError } from "../../tla/specification.ts";
-import { FunctionValue, printValue, type Value } from "../../tla/values/values.ts";
-import { fits, imageAt } from "../../tla/values/written-value.ts";
+import type { Footprint } from "../../tla/footprint.ts";
+import { parseConfiguration } from "../../tla/parse/configuration.ts";
+import { digitsOf } from "../../tla/values/value-kinds.ts";
+import { printShort } from "../../tla/values/value-print.ts";
+import { FunctionValue, ModelValue, printValue, type Value } from "../../tla/values/values.ts";
+import { parseExactly } from "../exact-numbers.ts";
+import type { VariableText } from "../verdict.ts";
+import { fits, imageAt, writtenNull } from "../../tla/values/written-value.ts";
 import { CheckedFormulas, remembered } from "../checked-formulas.ts";
 import type { StepRules } from "../group-checker.ts";
 import type { Formula } from "../invariants.ts";
 import { mistakeText, type ModelSource, openModel, type OpenModel, saidWhere } from "../model-source.ts";
 import { uncheckedEntries } from "../unchecked-entries.ts";
 import { attempt, EvaluationError } from "./attempt.ts";
-import type { JsonLine } from "./json-lines.ts";
-import { JsonValues } from "./json-values.ts";
+import type { JsonLine } from "./line-reader.ts";
+import type { LoggedConstant } from "./log-mapping.ts";
+import { type JsonObject, JsonValues, RoundedNumber } from "./json-values.ts";
 import { type Claim, LineClaims, type StateClaim } from "./line-claims.ts";
 import { PropertyMonitor } from "./property-monitor.ts";
 
@@ -27,14 +34,33 @@ const mostCompared = 4096;
 /** The number of steps that are tried for one line and one state. The search could otherwise take years. */
 const mostTried = 2_000_000;
 
-/** Throws `SPEC_INVALID`. Unlike in a model, integers have 53 bits, and the configuration's bounds do not count. */
+/**
+ * Throws `SPEC_INVALID`. Unlike in a model, integers have 53 bits, and the configuration's bounds do not count. The
+ * constants from a trace replace those of the configuration.
+ */
 export async function loadForeignSpecification(
   source: ModelSource,
   interpret: boolean,
   print: (text: string) => void,
+  logged: readonly LoggedConstant[] = [],
 ): Promise<ForeignSpecification> {
-  const model = await openModel(source, print, { texts: undefined });
-  return saidWhere(source, () => new ForeignSpecification(source, model, interpret));
+  const configuration = saidWhere(source, () => parseConfiguration(source.configuration));
+  const values = new JsonValues(configuration);
+  const given = new Map(logged.map((one) => [one.name, values.constantOf(one.value, { ...one, text: "" })]));
+  const constants = new Map([...configuration.constants, ...given]);
+  const overrides = new Map([...configuration.overrides].filter(([name]) => !given.has(name)));
+  const model = await openModel(source, print, { texts: undefined, tracksBranches: true, constants, overrides });
+  const unknown = logged.find(({ name }) => model.specification.unusedValues.includes(name));
+  if (unknown !== undefined)
+    throw new UserError(
+      "INVALID_ARGUMENT",
+      `${unknown.file}:${unknown.line} gives ${unknown.name}, which is no constant of ${source.root}`,
+      {
+        next: "Use the name that the specification declares.",
+      },
+    );
+  const texts = [...given].map(([name, value]) => ({ name, value: printValue(value) }));
+  return saidWhere(source, () => new ForeignSpecification(source, model, interpret, texts));
 }
 
 export class ForeignSpecification extends CheckedFormulas {
@@ -49,15 +75,20 @@ export class ForeignSpecification extends CheckedFormulas {
   /** Names what the configuration has, and no trace is checked for. */
   readonly warnings: readonly string[];
   readonly unlogged: StepRules["unlogged"];
-  readonly claimOf: (line: JsonLine) => Claim;
+  /** Those that a trace has given. */
+  readonly constants: readonly VariableText[];
+  /** The definition that says which steps a line may be. */
+  readonly relation: string;
+  readonly #claimOf: (line: JsonLine) => Claim;
+  readonly #footprint = remembered((name) => ({ accesses: this.specification.footprint(name) }));
   readonly #source: ModelSource;
   readonly #init: string;
-  readonly #step = remembered((name) => this.generated.step(name, this.specification.arityOf(name)));
+  readonly #step = remembered((name) => this.generated.step(name, this.specification.arityOf(name), false as const));
   #initial: readonly State[] | TlaError = [];
   /** The limit of the search for `#initial`. */
   #mostInitial = 0;
 
-  constructor(source: ModelSource, model: OpenModel, interpret: boolean) {
+  constructor(source: ModelSource, model: OpenModel, interpret: boolean, constants: readonly VariableText[]) {
     const { specification, configuration } = model;
     super(specification, interpret);
     const checks = checksOf(specification, configuration);
@@ -67,6 +98,7 @@ export class ForeignSpecification extends CheckedFormulas {
     if (assumption !== undefined) throw assumption;
     if (checks.init === undefined) throw new TlaError("the specification has no initial state", undefined);
     this.module = source.root;
+    this.constants = constants;
     this.specification = specification;
     this.invariants = checks.invariants;
     this.properties = checks.steps;
@@ -82,11 +114,13 @@ export class ForeignSpecification extends CheckedFormulas {
     if (!this.hasPlainLines) {
       refuseUnsupported(specification, step);
       this.actions = specification.namedActions(step);
-      this.claimOf = (line) => ({ definition: step, args: [values.valueOf(line.fields, line)], state: [] });
+      this.relation = step;
+      this.#claimOf = (line) => ({ definition: step, args: [values.valueOf(line.fields, line)], state: [] });
     } else if (ofNext !== undefined && checks.next !== undefined) {
       const claims = new LineClaims(ofNext, checks.next, specification.variables, values);
       this.actions = ofNext;
-      this.claimOf = (line) => claims.of(line);
+      this.relation = checks.next;
+      this.#claimOf = (line) => claims.of(line);
     } else
       throw new UserError("SPEC_INVALID", `${source.configurationFile} names no next-state action`, {
         next: "Name one with NEXT or SPECIFICATION, or define Step(line) in the specification.",
@@ -94,6 +128,29 @@ export class ForeignSpecification extends CheckedFormulas {
     if (!specification.defines(unlogged)) return;
     refuseUnsupported(specification, unlogged);
     this.unlogged = (state, most) => this.successors(state, { definition: unlogged, args: [], state: [] }, most);
+  }
+
+  claimOf(line: JsonLine): Claim {
+    try {
+      return this.#claimOf(line);
+    } catch (error) {
+      if (!(error instanceof RoundedNumber) || line.fields !== line.logged) throw error;
+      return this.#claimOf({ ...line, fields: parseExactly(line.text) as JsonObject });
+    }
+  }
+
+  /** Returns what the step of a line may read and change. Its claims about the state read it, too. */
+  footprintOf({ definition, args, state }: Claim): Footprint<string> {
+    const { accesses } = this.#footprint(definition);
+    if (accesses === undefined || this.unlogged !== undefined) return undefined;
+    return [
+      ...accesses.map(({ variable, key, mode }) => ({
+        variable,
+        key: key === undefined ? key : keyText(args[key]),
+        mode,
+      })),
+      ...state.map(({ place: { variable, keys } }) => ({ variable, key: keyText(keys[0]), mode: "read" as const })),
+    ];
   }
 
   /** Returns up to `most` initial states, or the error of their search. Throws `SPEC_INVALID` if there is none. */
@@ -106,24 +163,28 @@ export class ForeignSpecification extends CheckedFormulas {
     return this.#initial;
   }
 
-  /** Returns the initial states that a line without an action gives, or none if they cannot be found. */
-  initialStatesAt(claim: Claim, most: number): readonly State[] {
+  /** Returns the initial states that a line without an action gives, or the error of their search. */
+  initialStatesAt(claim: Claim, most: number): readonly State[] | UserError {
     const outcome = { logged: loggedValues(claim, this.variables), accepts: acceptance(claim) };
     const found =
       claim.mayStutter === true ? attempt(() => this.specification.initialStates(this.#init, most, outcome)) : [];
-    return found instanceof TlaError ? [] : found;
+    return found instanceof TlaError ? this.#invalid(found) : found;
   }
 
-  /** Throws `EvaluationError`. */
-  successors(state: State, claim: Claim, most?: number): readonly State[] {
-    const steps = this.#steps(state, claim, most);
+  /**
+   * Throws `EvaluationError`. The interpreter confirms that there is no step, except `inSearch`: a search tries many
+   * lines that cannot follow.
+   */
+  successors(state: State, claim: Claim, most?: number, inSearch = false): readonly State[] {
+    const steps = this.#steps(state, claim, most, inSearch);
     return claim.mayStutter === true && claim.state.every((part) => isTrue(part, state)) ? [state, ...steps] : steps;
   }
 
-  #steps(state: State, claim: Claim, most: number | undefined): readonly State[] {
+  #steps(state: State, claim: Claim, most: number | undefined, inSearch: boolean): readonly State[] {
     const { definition, args } = claim;
     const only = this.#step(definition)(state, args);
-    if (only !== undefined) return claim.state.every((part) => isTrue(part, only)) ? [only] : [];
+    if (only === false && inSearch) return [];
+    if (only) return claim.state.every((part) => isTrue(part, only)) ? [only] : [];
     const logged = loggedValues(claim, this.variables);
     const search = (outcome: Outcome) =>
       attempt(() =>
@@ -172,13 +233,14 @@ export class ForeignSpecification extends CheckedFormulas {
     const value = valueAt(place, after);
     return {
       path: action === undefined ? [] : [action.name],
-      conjunct: `${expression} = ${printValue(written)}`,
+      conjunct: `${expression} = ${printShort(written)}`,
       module: source.module,
       line,
       column,
       // The whole action is true, so this is further than any false condition of it.
       progress: Number.MAX_SAFE_INTEGER - count,
       values: [{ expression, value, ...(value === undefined && { error: "the variable has no such part" }) }],
+      sides: value === undefined ? undefined : { left: value, right: written, isWritten: true },
     };
   }
 }
@@ -232,6 +294,13 @@ function knownValues({ state: parts }: Claim, before: State): Outcome["values"] 
   );
   if (known.length === 0) return undefined;
   return before.values.map((_, index) => known.find(({ place }) => place.variable === index)?.written);
+}
+
+/** Returns the same text for all spellings of a simple value. Other values may be any key. */
+function keyText(value: Value | undefined): string | undefined {
+  if (value === undefined || value === writtenNull) return undefined;
+  if (value instanceof ModelValue) return digitsOf(value) ?? value.name;
+  return typeof value === "object" ? undefined : String(value);
 }
 
 function valueAt({ variable, keys }: StateClaim["place"], state: State): Value | undefined {

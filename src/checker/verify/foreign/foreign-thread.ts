@@ -1,36 +1,56 @@
 /** Thread that checks the runs of another system for `foreign-runs.ts`. */
 
+import { isDeepStrictEqual } from "node:util";
 import { parseConfiguration } from "../../tla/parse/configuration.ts";
-import { saidWhere } from "../model-source.ts";
-import { refuseOtherInvariants } from "../required-invariants.ts";
+import { refuseUnknownNames } from "../required-invariants.ts";
+import { TraceFault } from "../../../trace/fault.ts";
+import { nothingExamined } from "../sum.ts";
+import { faultOf } from "./foreign-finding.ts";
 import { serveTasks } from "../thread-task.ts";
 import type { Verdict } from "../verdict.ts";
-import { type CheckControl, checkForeignRun } from "./foreign-check.ts";
+import { checkForeignRun } from "./foreign-check.ts";
+import { constantsIn } from "./line-reader.ts";
+import type { CheckControl } from "./run-steps.ts";
 import type { ForeignNote, ForeignTask } from "./foreign-runs.ts";
-import { loadForeignSpecification } from "./foreign-specification.ts";
+import { type ForeignSpecification, loadForeignSpecification } from "./foreign-specification.ts";
 import { type ForeignRun, skippedWarnings } from "./run-files.ts";
 import { checkTlcTrace } from "./tlc-trace-check.ts";
 
 /** Interval at which followed files are read. */
 const pollMs = 100;
 
-async function checkerFor(
+function checkerFor(
   { source, isForTlc, options }: ForeignTask,
   control: CheckControl,
   print: (text: string) => void,
-): Promise<(run: ForeignRun) => Promise<Verdict> | Verdict> {
+): (run: ForeignRun) => Promise<Verdict> {
   const { progress } = control;
+  const { required, interpret = false } = options;
   if (isForTlc)
     return async (run) => {
-      const verdict = await checkTlcTrace(source, { file: run.files[0], states: options.states, print, progress });
+      const verdict = await checkTlcTrace(source, {
+        file: run.files[0],
+        states: options.states,
+        required,
+        print,
+        progress,
+      });
       return { ...verdict, warnings: [...skippedWarnings(run), ...verdict.warnings] };
     };
-  const specification = await loadForeignSpecification(source, options.interpret === true, print);
-  return (run) => checkForeignRun(specification, run, options, control);
+  let loaded: { readonly constants: readonly unknown[]; readonly specification: ForeignSpecification } | undefined;
+  return async (run) => {
+    const logged = constantsIn(run.files, options.mapping);
+    const constants = logged.map(({ name, value }) => [name, value]);
+    if (loaded === undefined || !isDeepStrictEqual(constants, loaded.constants))
+      loaded = { constants, specification: await loadForeignSpecification(source, interpret, print, logged) };
+    const { specification } = loaded;
+    refuseUnknownNames(required ?? [], parseConfiguration(source.configuration), specification.actions);
+    return checkForeignRun(specification, run, options, control);
+  };
 }
 
 serveTasks(async (task: ForeignTask, notify: (note: ForeignNote) => void) => {
-  const { source, runs, options, stop } = task;
+  const { runs, options, stop } = task;
   let linesBefore = 0;
   const control: CheckControl = {
     progress: (lines) => notify({ kind: "progress", lines: linesBefore + lines }),
@@ -39,11 +59,13 @@ serveTasks(async (task: ForeignTask, notify: (note: ForeignNote) => void) => {
       return Atomics.wait(stop, 0, 0, pollMs) === "timed-out";
     },
   };
-  const { invariants, properties } = saidWhere(source, () => parseConfiguration(source.configuration));
-  refuseOtherInvariants(options.required ?? [], new Set([...invariants, ...properties]));
-  const check = await checkerFor(task, control, (text) => notify({ kind: "print", text }));
+  const check = checkerFor(task, control, (text) => notify({ kind: "print", text }));
   for (const run of runs) {
-    const verdict = await check(run);
+    const verdict = await check(run).catch((error: unknown) => {
+      // A run that lacks a constant has no specification, and must not hide the verdicts on the other runs.
+      if (error instanceof TraceFault) return faultOf(error, nothingExamined);
+      throw error;
+    });
     linesBefore += verdict.lines;
     notify({ kind: "verdict", run: run.root, verdict });
     if (verdict.kind !== "accepted" && options.keepGoing !== true) break;

@@ -3,16 +3,12 @@
 import { statSync } from "node:fs";
 import { UserError } from "../../../base/errors.ts";
 import { TraceFault } from "../../../trace/fault.ts";
-import { FileBeginning, quoted } from "../../../trace/reading/file-forms.ts";
-import { LineFile } from "../../../trace/reading/line-file.ts";
-import type { WrittenLine } from "../verdict.ts";
-import { isJsonObject, type JsonObject } from "./json-values.ts";
+import type { SkippedLines, WrittenLine } from "../verdict.ts";
+import { FieldPath } from "./field-path.ts";
+import { type JsonLine, LineReader, skippedBy } from "./line-reader.ts";
+import { LineMapper, type LogMapping } from "./log-mapping.ts";
 import { compareKeys, isAmbiguous, type MergeKey, mergeKeyOf } from "./merge-key.ts";
 import { type ForeignRun, isRotated, originalOf, skippedWarnings, tracesIn } from "./run-files.ts";
-
-export interface JsonLine extends WrittenLine {
-  readonly fields: JsonObject;
-}
 
 /** The order of the lines is not known, so the run can be neither accepted nor rejected. */
 export class UnknownOrder extends Error {
@@ -34,16 +30,30 @@ export interface ReadingOptions {
   readonly trustFileOrder?: boolean;
   readonly allowTorn?: boolean;
   readonly follow?: boolean;
+  readonly mapping?: LogMapping | undefined;
+  /** The field that names the node or thread of a line. Default: `node`, if the line has it. */
+  readonly nodeField?: string | undefined;
 }
+
+/** What a verdict says about the lines that a check has read. */
+export interface LinesRead {
+  /** The number of lines of each file. */
+  readonly counts: readonly { readonly file: string; readonly lines: number }[];
+  readonly skipped: SkippedLines;
+  readonly warnings: readonly string[];
+}
+
+/** So many lines of each file are read after a rejected one, for the advice about their order. */
+const linesAhead = 2000;
 
 interface KeyedLine extends JsonLine {
   /** Undefined if the files are not merged. */
-  readonly key: MergeKey | undefined;
+  key?: MergeKey;
 }
 
 /** A file with its next line, if that has been read. */
 interface Source {
-  readonly file: LineFile;
+  readonly file: LineReader;
   /** The path that the parts of a rotated file have in common. */
   readonly original: string;
   /** A rotated file gets no more lines. */
@@ -64,8 +74,10 @@ interface Source {
  * If the value goes back, either a clock was set back or several writers share the file. The lines do not say which, so
  * their order is unknown, unless the user trusts that of the file.
  */
-export class MergedLines {
-  readonly warnings: string[] = [];
+export class MergedLines implements LinesRead {
+  readonly #warnings: string[] = [];
+  readonly #mapper: LineMapper | undefined;
+  readonly #field: FieldPath | undefined;
   readonly #run: ForeignRun;
   readonly #options: ReadingOptions;
   readonly #sources: Source[] = [];
@@ -81,13 +93,23 @@ export class MergedLines {
     this.#run = run;
     this.#options = options;
     this.#isFollowed = options.follow === true;
-    this.warnings.push(...skippedWarnings(run));
+    this.#mapper = options.mapping && new LineMapper(options.mapping);
+    this.#field = options.mergeBy === undefined ? undefined : new FieldPath(options.mergeBy);
+    this.#warnings.push(...skippedWarnings(run));
     if (run.isUnordered !== true) this.#open(run.files);
   }
 
   /** The number of lines of each file that `next` has returned. */
   get counts(): readonly { readonly file: string; readonly lines: number }[] {
     return this.#sources.map(({ file, lines }) => ({ file: file.path, lines }));
+  }
+
+  get skipped(): SkippedLines {
+    return skippedBy(this.#sources.map(({ file }) => file));
+  }
+
+  get warnings(): readonly string[] {
+    return this.#warnings;
   }
 
   /** The files without a next line, if lines of other files wait for them. */
@@ -125,25 +147,36 @@ export class MergedLines {
     return head;
   }
 
-  /** Throws `UnknownOrder` if a line that has not been read belongs before the last one. It ends the reading. */
-  checkRest(): void {
+  /**
+   * Throws `UnknownOrder` if a line that has not been read belongs before the last one. Returns the next lines of each
+   * file. It ends the reading.
+   */
+  checkRest(): readonly JsonLine[] {
     const last = this.#lastLine;
-    if (last?.key === undefined || this.#options.trustFileOrder === true) return;
+    const isTrusted = this.#options.trustFileOrder === true;
+    const ahead: JsonLine[] = [];
+    if (last?.key === undefined) return ahead;
     try {
-      for (const source of this.#sources)
-        for (let line = source.head ?? this.#read(source); line !== undefined; line = this.#read(source))
-          if (this.#compare(line, last) < 0) this.#goesBack(line, last);
+      for (const source of this.#sources) {
+        const most = ahead.length + linesAhead;
+        for (let line = source.head ?? this.#read(source); line !== undefined; line = this.#read(source)) {
+          if (ahead.length < most) ahead.push(line);
+          else if (isTrusted) break;
+          if (!isTrusted && this.#compare(line, last) < 0) this.#goesBack(line, last);
+        }
+      }
     } catch (error) {
       // The check has ended before a damaged line.
       if (!(error instanceof TraceFault || error instanceof UserError)) throw error;
     }
+    return ahead;
   }
 
   /** Opens files that have appeared in the directory. Throws if a file is no longer the one that was read. */
   refresh(): void {
     const { directory } = this.#run;
     const isNew = (path: string): boolean => !this.#sources.some(({ file }) => file.path === path);
-    if (directory !== undefined) this.#open(tracesIn(directory).filter(isNew));
+    if (directory !== undefined) this.#open(tracesIn(directory, this.#mapper !== undefined).filter(isNew));
     for (const source of this.#sources) {
       const { file, seen } = source;
       if (source.isRotated) continue;
@@ -164,12 +197,8 @@ export class MergedLines {
   /** Call it after the last line. Throws if a file ends within a line, unless that is allowed. */
   checkEnds(): void {
     const { allowTorn = false, follow = false } = this.#options;
-    for (const { file } of this.#sources.filter((source) => source.file.tornBytes > 0)) {
-      const next = "The program may have died while it wrote the line. Give --allow-torn to ignore it.";
-      const fault = new TraceFault("TRACE_TORN_TAIL", file.path, file.number + 1, "the last line is incomplete", next);
-      if (!allowTorn && !follow) throw otherForm(file) ?? fault;
-      this.warnings.push(`${fault.message}, and was not checked`);
-    }
+    for (const { file } of this.#sources) this.#warnings.push(...file.checkEnd(allowTorn || follow));
+    this.#warnings.push(...(this.#mapper?.warnings ?? []));
   }
 
   close(): void {
@@ -179,7 +208,7 @@ export class MergedLines {
   #open(paths: readonly string[]): void {
     for (const path of paths)
       this.#sources.push({
-        file: new LineFile(path, this.#isFollowed && !isRotated(path)),
+        file: new LineReader(path, this.#mapper, this.#isFollowed && !isRotated(path)),
         original: originalOf(path),
         isRotated: isRotated(path),
         head: undefined,
@@ -209,44 +238,43 @@ export class MergedLines {
     const next =
       "If several writers share the file, sort it by that field. If a clock was set back, give --trust-file-order.";
     if (!trustFileOrder) throw new UnknownOrder(line, what, next);
-    if (!this.#hasGoneBack) this.warnings.push(`${line.file}:${line.line}: ${what}; the order of the file was trusted`);
+    if (!this.#hasGoneBack)
+      this.#warnings.push(`${line.file}:${line.line}: ${what}; the order of the file was trusted`);
     this.#hasGoneBack = true;
   }
 
-  #valueIn({ key, fields }: KeyedLine): string {
-    return key?.kind === "number" ? key.digits() : JSON.stringify(fields[this.#options.mergeBy ?? ""]);
+  #valueIn({ key, logged }: KeyedLine): string {
+    return key?.kind === "number" ? key.digits() : JSON.stringify(this.#field?.in(logged));
   }
 
   #read(source: Source): KeyedLine | undefined {
-    const { file } = source;
-    const text = file.next();
-    if (text === undefined) return undefined;
-    const fields = fieldsOf(text, file);
-    const { mergeBy } = this.#options;
-    const key = mergeBy === undefined ? undefined : this.#keyOf(file, text, fields, mergeBy);
-    const line = { file: file.path, line: file.number, text, fields, key };
+    const line: KeyedLine | undefined = source.file.next();
+    if (line === undefined) return undefined;
+    if (this.#field !== undefined) line.key = this.#keyOf(line, this.#field);
     source.first ??= line;
     this.#firstLine ??= line;
     return line;
   }
 
-  #keyOf({ path: file, number: line }: LineFile, text: string, fields: JsonObject, field: string): MergeKey {
-    if (!Object.hasOwn(fields, field))
-      throw new UserError(
-        "INVALID_ARGUMENT",
-        `${file}:${line}: the line has no field ${field}, which --merge-by names`,
-        {
-          next: `Each line needs that field. This one has ${Object.keys(fields).join(", ") || "none"}.`,
-        },
-      );
-    const key = mergeKeyOf(fields, field, text);
+  #keyOf(line: JsonLine, field: FieldPath): MergeKey {
+    const value = requiredField(line, field, "--merge-by");
+    const key = mergeKeyOf(value, field, line.text);
     const kind = this.#firstLine?.key?.kind;
     if (key !== undefined && key.kind === (kind ?? key.kind)) return key;
-    const what = `${field} is ${JSON.stringify(fields[field])}, which cannot be ordered with the other lines`;
+    const what = `${field.text} is ${JSON.stringify(value)}, which cannot be ordered with the other lines`;
     const next =
       "Use one kind in all lines: a number, a valid time with a zone, one without a zone, or another string.";
-    throw new TraceFault("TRACE_INVALID", file, line, what, next);
+    throw new TraceFault("TRACE_INVALID", line.file, line.line, what, next);
   }
+}
+
+/** Returns a field that each line must have, because `flag` names it. */
+export function requiredField({ file, line, logged }: JsonLine, field: FieldPath, flag: string): unknown {
+  const value = field.in(logged);
+  if (value !== undefined) return value;
+  throw new UserError("INVALID_ARGUMENT", `${file}:${line}: the line has no field ${field.text}, which ${flag} names`, {
+    next: `Each line needs that field. This one has ${Object.keys(logged).join(", ") || "none"}.`,
+  });
 }
 
 /** Lines without keys are not equal. */
@@ -258,30 +286,4 @@ function unorderedParts({ root, files }: ForeignRun): UnknownOrder {
   const what = `the trace was rotated, and nothing orders its parts ${files.join(", ")}`;
   const next = "Merge them with --merge-by, or join them into one file. If each is a run of its own, name these files.";
   return new UnknownOrder({ file: root, line: 0 }, what, next);
-}
-
-function fieldsOf(text: string, file: LineFile): JsonObject {
-  let what = "the line is not a JSON object";
-  try {
-    const json: unknown = JSON.parse(text);
-    if (isJsonObject(json)) return json;
-  } catch (error) {
-    what = `this is not valid JSON: ${(error as Error).message}`;
-  }
-  const next = "Write one JSON object on each line, and nothing else.";
-  throw otherForm(file) ?? new TraceFault("TRACE_INVALID", file.path, file.number, what, next);
-}
-
-/** Returns the error for a file that is in another form as a whole. */
-function otherForm({ path, beginning }: LineFile): TraceFault | undefined {
-  const text = beginning.toString("utf8").trimStart();
-  const converted = (what: string, filter: string) => ({
-    what,
-    next: `Convert it with \`jq -c ${filter} ${quoted(path)} > NEW\`, and use the new file.`,
-  });
-  const form =
-    new FileBeginning(path, beginning).otherForm ??
-    (/^\[\s*\{/.test(text) ? converted("one JSON array", "'.[]'") : undefined) ??
-    (/^\{\r?\n/.test(text) ? converted("indented JSON", ".") : undefined);
-  return form && new TraceFault("TRACE_INVALID", path, 0, `this file is ${form.what}, not JSON lines`, form.next);
 }

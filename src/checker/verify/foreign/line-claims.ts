@@ -5,7 +5,8 @@ import { UserError } from "../../../base/errors.ts";
 import { nearest } from "../../../base/nearest.ts";
 import type { NamedAction, NamedActions } from "../../tla/named-actions.ts";
 import type { Value } from "../../tla/values/values.ts";
-import type { JsonLine } from "./json-lines.ts";
+import { recordPart } from "../../tla/values/written-value.ts";
+import type { JsonLine } from "./line-reader.ts";
 import { isJsonObject, type JsonObject, type JsonValues } from "./json-values.ts";
 
 /** A step is a step of `definition` with `args`, after which all of `state` is true. */
@@ -33,7 +34,10 @@ export interface StateClaim {
   readonly written: Value;
 }
 
-/** The fields of a plain line. `node` only chooses its lane in the diagram. */
+/** Some fields of an argument, from keys such as `m.term`. */
+type RecordPart = Map<string, unknown>;
+
+/** The fields of a plain line. `node` names its node or thread. */
 export const plainFields: ReadonlySet<string> = new Set(["action", "args", "state", "node"]);
 
 const example = '{"action": "Acquire", "args": ["c1"], "state": {"owner": "c1"}}';
@@ -76,9 +80,14 @@ export class LineClaims {
     for (let index = 0; index < written.length; index++) {
       if (written[index] === undefined) continue;
       given.push(index);
-      values.push(this.#values.valueOf(written[index], line));
+      values.push(this.#argumentOf(written[index], line));
     }
     return { definition: this.#definitionOf(action, given), args: values, state, action, given };
+  }
+
+  #argumentOf(json: unknown, line: JsonLine): Value {
+    if (!(json instanceof Map)) return this.#values.valueOf(json, line);
+    return recordPart(new Map([...(json as RecordPart)].map(([field, part]) => [field, this.#argumentOf(part, line)])));
   }
 
   #definitionOf(action: NamedAction, given: readonly number[]): string {
@@ -92,7 +101,7 @@ export class LineClaims {
     const known = this.#places.get(text);
     if (known !== undefined) return known;
     const name = text.replaceAll(selector, "");
-    const variable = text.startsWith(name) ? this.#variables.indexOf(name) : -1;
+    const variable = text.startsWith(name) ? variableIndex(this.#variables, name) : -1;
     if (variable < 0) throw unknown(line, name, "a variable of the specification", this.#variables);
     const keys = [...text.matchAll(selector)].map(
       ([, quoted, key = "", field]) => field ?? this.#values.keyOf(quoted ?? key),
@@ -113,8 +122,29 @@ function argumentsOf(line: JsonLine, { name, parameters }: NamedAction, args: un
     throw wrongForm(line, `${takes}, and the line has ${args.length}`, next);
   }
   if (!isJsonObject(args)) throw wrongForm(line, "`args` is neither an array nor an object");
-  for (const key in args) if (!parameters.includes(key)) throw unknown(line, key, `a parameter of ${name}`, parameters);
-  return parameters.map((parameter) => own(args, parameter));
+  const parts: RecordPart = new Map();
+  for (const key in args) {
+    if (parameters.includes(key)) continue;
+    const [parameter = "", ...fields] = key.split(".");
+    if (!parameters.includes(parameter)) throw unknown(line, parameter, `a parameter of ${name}`, parameters);
+    if (Object.hasOwn(args, parameter) || !addPart(parts, [parameter, ...fields], args[key]))
+      throw wrongForm(line, `\`args\` has both ${key} and a value that contains it`, "Give one of them.");
+  }
+  return parameters.map((parameter) => parts.get(parameter) ?? own(args, parameter));
+}
+
+/** Returns false if `parts` has a value at, above or below this path already. */
+function addPart(parts: RecordPart, [field = "", ...rest]: readonly string[], value: unknown): boolean {
+  if (rest.length === 0) return !parts.has(field) && parts.set(field, value).has(field);
+  if (!parts.has(field)) parts.set(field, new Map());
+  const inner = parts.get(field);
+  return inner instanceof Map && addPart(inner as RecordPart, rest, value);
+}
+
+/** Quint puts the names of modules before a variable, and joins them by `_` when it writes TLA+. */
+function variableIndex(variables: readonly string[], name: string): number {
+  const spellings = [name, name.replaceAll("::", "_"), name.replace(/^.*::/, "")];
+  return variables.indexOf(spellings.find((one) => variables.includes(one)) ?? "");
 }
 
 function own(object: JsonObject, key: string): unknown {

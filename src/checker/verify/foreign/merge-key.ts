@@ -1,6 +1,7 @@
 /** The value by which `--merge-by` orders a line. Numbers and times are compared exactly, with all their digits. */
 
 import { parseWithNumbers } from "../exact-numbers.ts";
+import type { FieldPath } from "./field-path.ts";
 import type { JsonObject } from "./json-values.ts";
 
 /** Only keys of the same kind can be compared. */
@@ -16,9 +17,8 @@ const time =
   /^(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)? ?(?:(Z|UTC|GMT)|([+-])(\d\d)(?::?(\d\d))?(?: [A-Z]+|\[[\w/+-]+\])?)?$/i;
 const decimal = /^-?(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i;
 
-/** Returns the key in `field` of a line with this text, or undefined if the value has no order. */
-export function mergeKeyOf(fields: JsonObject, field: string, text: string): MergeKey | undefined {
-  const value = fields[field];
+/** Returns the key for the `value` in `field` of a line with this text, or undefined if the value has no order. */
+export function mergeKeyOf(value: unknown, field: FieldPath, text: string): MergeKey | undefined {
   if (typeof value === "string") {
     const parts = time.exec(value);
     return parts === null ? { kind: "text", value } : timeOf(parts);
@@ -27,7 +27,7 @@ export function mergeKeyOf(fields: JsonObject, field: string, text: string): Mer
   let digits: string | undefined;
   // A double keeps 15 digits.
   const exact = (): string =>
-    /[\d.]{16}|\de/i.test(text) ? String((parseWithNumbers(text, String) as JsonObject)[field]) : String(value);
+    /[\d.]{16}|\de/i.test(text) ? String(field.in(parseWithNumbers(text, String) as JsonObject)) : String(value);
   return { kind: "number", value, digits: () => (digits ??= exact()) };
 }
 

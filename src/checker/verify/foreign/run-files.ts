@@ -16,8 +16,9 @@ export interface ForeignRun {
 }
 
 /** The name of a trace, what a logger adds when it rotates the file, and what a compressor adds. */
-const traceName = /^(.*\.(?:jsonl|ndjson))(?:[._-](\d[\dT:._+-]*Z?|old))?(?:\.(?:gz|zst|xz|bz2|lz4|zip))?$/s;
-const specificationName = /\.(tla|cfg)$/;
+const traceName =
+  /^(.*\.(?:jsonl|ndjson|log|itf\.json))(?:[._-](\d[\dT:._+-]*Z?|old))?(?:\.(?:gz|zst|xz|bz2|lz4|zip))?$/s;
+const specificationName = /\.(tla|cfg|ya?ml)$/;
 /** A longer number in the name of a rotated file is a date, and not the number of rotations since. */
 const longestCount = 5;
 const mostNamed = 10;
@@ -25,6 +26,11 @@ const mostNamed = 10;
 /** Returns the path that a file had before it was rotated or compressed. */
 export function originalOf(path: string): string {
   return traceName.exec(path)?.[1] ?? path;
+}
+
+/** Only a mapping can read a log, which has other lines, too. */
+function isTrace(path: string, withLogs: boolean): boolean {
+  return traceName.test(path) && (withLogs || !originalOf(path).endsWith(".log"));
 }
 
 export function isRotated(path: string): boolean {
@@ -40,7 +46,7 @@ export function skippedWarnings({ skipped = [] }: ForeignRun): readonly string[]
  * Returns the runs. If files are not merged, each is a run. Otherwise the files of each directory are one run, and so
  * are all files that `paths` names directly, with their rotated parts.
  */
-export function foreignRuns(paths: readonly string[], areMerged: boolean): readonly ForeignRun[] {
+export function foreignRuns(paths: readonly string[], areMerged: boolean, withLogs = false): readonly ForeignRun[] {
   const missing = paths.find((path) => !existsSync(path));
   if (missing !== undefined)
     throw new UserError("NOT_FOUND", `there is no trace at ${missing}`, {
@@ -50,7 +56,7 @@ export function foreignRuns(paths: readonly string[], areMerged: boolean): reado
   const files = unique.filter((path) => !statSync(path).isDirectory());
   const seen = new Set<string>();
   // An empty directory is a run, too, so that it cannot pass unnoticed beside others.
-  const below = unique.filter((path) => !files.includes(path)).flatMap((path) => runsBelow(path, seen));
+  const below = unique.filter((path) => !files.includes(path)).flatMap((path) => runsBelow(path, seen, withLogs));
   const runs = [...namedRuns(files, areMerged), ...below.flatMap((run) => (areMerged ? [run] : separated(run)))];
   // A file that cannot be read fails before a long check.
   for (const file of runs.flatMap((run) => run.files)) accessSync(file, constants.R_OK);
@@ -62,7 +68,7 @@ function namedRuns(files: readonly string[], areMerged: boolean): readonly Forei
   const rotatedParts = (file: string): readonly string[] =>
     isRotated(file) || !traceName.test(file)
       ? []
-      : tracesIn(dirname(file)).filter(
+      : tracesIn(dirname(file), true).filter(
           (path) => isRotated(path) && basename(originalOf(path)) === basename(originalOf(file)) && !named.has(path),
         );
   if (!areMerged) return files.map((file) => ({ root: file, files: [file], skipped: rotatedParts(file) }));
@@ -83,16 +89,16 @@ function separated({ root, files, skipped = [] }: ForeignRun): readonly ForeignR
 }
 
 /** Follows links, too. `seen` has the directories that were read already. */
-function runsBelow(directory: string, seen: Set<string>): readonly ForeignRun[] {
+function runsBelow(directory: string, seen: Set<string>, withLogs: boolean): readonly ForeignRun[] {
   const real = realpathSync(directory);
   if (seen.has(real)) return [];
   seen.add(real);
   const entries = entriesOf(directory);
-  const below = entries.filter(isDirectory).flatMap((path) => runsBelow(path, seen));
+  const below = entries.filter(isDirectory).flatMap((path) => runsBelow(path, seen, withLogs));
   const inner = below.filter(({ files }) => files.length > 0);
-  const files = tracesIn(directory);
+  const files = tracesIn(directory, withLogs);
   const skipped = [
-    ...entries.filter((path) => !isDirectory(path) && !traceName.test(path) && !specificationName.test(path)),
+    ...entries.filter((path) => !isDirectory(path) && !isTrace(path, withLogs) && !specificationName.test(path)),
     ...below.flatMap((run) => (run.files.length === 0 ? (run.skipped ?? []) : [])),
   ];
   const [first, ...others] = inner;
@@ -101,7 +107,7 @@ function runsBelow(directory: string, seen: Set<string>): readonly ForeignRun[] 
 }
 
 /** Returns the traces in a directory by their names, and the parts of each one from the oldest on. */
-export function tracesIn(directory: string): readonly string[] {
+export function tracesIn(directory: string, withLogs: boolean): readonly string[] {
   const byText = (one: string, other: string): number => Number(one > other) - Number(one < other);
   const suffixOf = (path: string): string => traceName.exec(path)?.[2] ?? "~";
   const byAge = (one: string, other: string): number => {
@@ -109,7 +115,7 @@ export function tracesIn(directory: string): readonly string[] {
     return isCount(one) && isCount(other) ? Number(other) - Number(one) : byText(one, other);
   };
   return entriesOf(directory)
-    .filter((path) => traceName.test(path) && !isDirectory(path))
+    .filter((path) => isTrace(path, withLogs) && !isDirectory(path))
     .sort((one, other) => byText(originalOf(one), originalOf(other)) || byAge(suffixOf(one), suffixOf(other)));
 }
 

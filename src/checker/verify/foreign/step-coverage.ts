@@ -1,21 +1,41 @@
 /** Counts what the steps of another system have exercised. */
 
-import type { NamedAction, NamedActions } from "../../tla/named-actions.ts";
-import type { Specification, State } from "../../tla/specification.ts";
+import type { NamedAction } from "../../tla/named-actions.ts";
+import type { Branch } from "../../tla/compile/branch-trail.ts";
+import { type Specification, type State, TlaError } from "../../tla/specification.ts";
+import { type SourceLocation, textAt } from "../../tla/values/fault.ts";
+import { remembered } from "../checked-formulas.ts";
 import { equal, type Value } from "../../tla/values/values.ts";
 import { variablesOf } from "../coverage.ts";
 import type { Formulas } from "../invariants.ts";
-import type { Exercised } from "../verdict.ts";
+import type { Exercised, ForeignSystem, UntakenBranch } from "../verdict.ts";
 import { attempt } from "./attempt.ts";
+
+interface StepOfLine {
+  readonly action?: NamedAction;
+  readonly definition: string;
+  readonly args: readonly Value[];
+}
+
+const mostWays = 64;
+const longestText = 60;
 
 /** If a line has several explanations, it counts for everything that one of them exercises. */
 export class StepCoverage {
   readonly #specification: Specification;
   readonly #invariants: readonly { name: string; variables: readonly number[]; steps: number; lastStep: number }[];
   /** The actions that no step has taken so far, each with the definition of its steps. */
-  readonly #untaken = new Map<NamedAction, string>();
+  readonly #untaken = new Map<string, string>();
+  /** Those of them that are no main actions, so that a line with another name may take them. */
+  readonly #parts = new Set<string>();
+  readonly #followed: readonly string[];
+  readonly #branches = new Map<SourceLocation, Branch>();
+  /** For the definition of some steps: the places of its branches that no step has taken. */
+  readonly #open = remembered((name) => new Set(this.#specification.branches(name).map(({ at }) => at)));
 
-  constructor(specification: Specification, formulas: Formulas, actions: NamedActions) {
+  /** `relation` has the steps. `required` may name further actions that are to be followed. */
+  constructor(specification: Specification, formulas: Formulas, relation: string, required: readonly string[] = []) {
+    const actions = specification.namedActions(relation);
     const rules = {
       ...formulas,
       conjunctsOfStep: (name: string) => specification.conjunctsOfStep(name),
@@ -27,15 +47,37 @@ export class StepCoverage {
       const variables = [...variablesOf(name, rules)].map((variable) => specification.variables.indexOf(variable));
       return { name, variables, steps: 0, lastStep: -1 };
     });
-    for (const action of actions.all.values()) if (action.isMain) this.#untaken.set(action, actions.only(action));
+    for (const action of actions.all.values()) {
+      if (action.isMain || required.includes(action.name)) this.#untaken.set(action.name, actions.only(action));
+      if (!action.isMain && required.includes(action.name)) this.#parts.add(action.name);
+    }
+    this.#followed = [...this.#untaken.keys()];
+    // The choices of the relation among its actions are reported as actions.
+    const isChoice = ({ within, calls = "" }: Branch): boolean =>
+      actions.choices.has(within) && (actions.choices.has(calls) || actions.all.get(calls)?.isMain === true);
+    for (const branch of specification.branches(relation)) if (!isChoice(branch)) this.#branches.set(branch.at, branch);
   }
 
   get exercised(): Exercised {
     return Object.fromEntries(this.#invariants.map(({ name, steps }) => [name, steps]));
   }
 
-  get untaken(): readonly string[] {
-    return [...this.#untaken.keys()].map(({ name }) => name);
+  get actions(): Pick<ForeignSystem, "taken" | "untaken" | "untakenBranches"> {
+    const taken = this.#followed.filter((name) => !this.#untaken.has(name));
+    return { taken, untaken: [...this.#untaken.keys()], untakenBranches: this.#untakenBranches() };
+  }
+
+  #untakenBranches(): readonly UntakenBranch[] {
+    return [...this.#branches.values()]
+      .toSorted(
+        (one, other) => one.at.source.module.localeCompare(other.at.source.module) || one.at.start - other.at.start,
+      )
+      .map(({ at, kind, within }) => ({
+        at: `${at.source.module}:${at.line}:${at.column}`,
+        kind,
+        within,
+        text: textAt(at).replaceAll(/\s+/g, " ").slice(0, longestText),
+      }));
   }
 
   /** Counts an explanation of the step with this number. */
@@ -48,14 +90,26 @@ export class StepCoverage {
     }
   }
 
-  addAction(action: NamedAction): void {
-    this.#untaken.delete(action);
+  /** Counts a step of `definition` with `args`. `action` is the one that its line names. */
+  addStep(before: State, after: State, { action, definition, args }: StepOfLine, ofRelation: readonly Value[]): void {
+    if (action?.isMain === true) this.#untaken.delete(action.name);
+    if (after === before) return;
+    if (action?.isMain !== true || this.#parts.size > 0)
+      for (const [name, steps] of this.#untaken) {
+        if (action?.isMain === true && !this.#parts.has(name)) continue;
+        if (attempt(() => this.#specification.isStep(before, after, steps, ofRelation)) !== true) continue;
+        this.#untaken.delete(name);
+        this.#parts.delete(name);
+      }
+    if (this.#branches.size > 0) this.#addBranches(before, after, definition, args);
   }
 
-  /** Finds the action of a step that has no name. `args` are those of the next-state relation. */
-  inferAction(before: State, after: State, args: readonly Value[]): void {
-    for (const [action, definition] of this.#untaken)
-      if (attempt(() => this.#specification.isStep(before, after, definition, args)) === true)
-        this.#untaken.delete(action);
+  /** Repeats the step in the interpreter, as long as its definition has a branch that no step has taken. */
+  #addBranches(before: State, after: State, definition: string, args: readonly Value[]): void {
+    const open = this.#open(definition);
+    for (const at of open) if (!this.#branches.has(at)) open.delete(at);
+    if (open.size === 0) return;
+    const taken = attempt(() => this.#specification.branchesOfStep(before, after, definition, args, mostWays));
+    if (!(taken instanceof TlaError)) for (const at of taken) this.#branches.delete(at);
   }
 }

@@ -22,8 +22,9 @@ import { diskHost, readJson, readJsonLines } from "../disk-host.ts";
 import { contextLines } from "../explanations/examination.ts";
 import { type ModelSource, openModel, type OpenModel, saidWhere, unusedValueWarnings } from "../model-source.ts";
 import type { Examined, Verdict } from "../verdict.ts";
-import { emptyTrace, faultOf, nowhere } from "./foreign-check.ts";
+import { emptyTrace, faultOf, nowhere } from "./foreign-finding.ts";
 import { dataUseIn, traceVariable } from "./own-trace.ts";
+import { refuseUnknownNames } from "../required-invariants.ts";
 import { StepCoverage } from "./step-coverage.ts";
 import { judgeSearch } from "./tlc-trace-finding.ts";
 import { type ExpandedState, TraceWalk } from "./trace-walk.ts";
@@ -35,6 +36,8 @@ export interface TlcTraceOptions {
   readonly states?: number | undefined;
   /** Repeats a search of `blixard model` that has failed: with its integers, and without its output. */
   readonly isRepetition?: boolean;
+  /** The names of `--require`. */
+  readonly required?: readonly string[] | undefined;
   readonly print?: (text: string) => void;
   readonly progress?: (lines: number) => void;
 }
@@ -44,7 +47,7 @@ export async function checkTlcTrace(source: ModelSource, options: TlcTraceOption
   const check = new TlcTraceCheck(source, options);
   try {
     const hasLargeIntegers = options.isRepetition !== true;
-    const model = await openModel(source, undefined, { host: check.host, hasLargeIntegers });
+    const model = await openModel(source, undefined, { host: check.host, hasLargeIntegers, tracksBranches: true });
     return saidWhere(source, () => check.run(model));
   } catch (error) {
     if (error instanceof TraceFault) return faultOf(error, check.examined());
@@ -111,11 +114,12 @@ class TlcTraceCheck {
       ...checks.temporal.map(({ name, property }) => ({ name: property, definition: name })),
     ];
     const formulas = { invariants, properties: [...steps, ...others] };
-    const coverage = (this.#coverage = new StepCoverage(specification, formulas, specification.namedActions(next)));
+    refuseUnknownNames(this.#options.required ?? [], configuration, specification.namedActions(next));
+    const coverage = (this.#coverage = new StepCoverage(specification, formulas, next, this.#options.required));
     // The end of the trace and each wrong explanation are deadlocks. By default, a postcondition decides instead.
     const checkDeadlock =
       configuration.checkDeadlock && (configuration.hasDeadlockEntry || configuration.postcondition === undefined);
-    const observer = this.#observer(specification, coverage);
+    const observer = this.#observer(specification, coverage, next);
     const search = checkModel(specification, { ...configuration, checkDeadlock }, { observer, liveness: true });
     let step = search.next();
     for (; step.done !== true; step = search.next()) this.#options.progress?.(this.#walk.passed);
@@ -166,7 +170,14 @@ class TlcTraceCheck {
       widest: 1,
       warnings: this.#warnings,
       seconds: (performance.now() - this.#startedMs) / 1000,
-      foreign: { module, reading: "own-trace", untaken: this.#coverage?.untaken ?? [] },
+      foreign: {
+        module,
+        reading: "own-trace",
+        taken: [],
+        untaken: [],
+        untakenBranches: [],
+        ...this.#coverage?.actions,
+      },
     };
   }
 
@@ -176,7 +187,7 @@ class TlcTraceCheck {
     return watch;
   }
 
-  #observer({ session }: Specification, coverage: StepCoverage): SearchObserver {
+  #observer({ session }: Specification, coverage: StepCoverage, next: string): SearchObserver {
     let successors: State[] = [];
     return {
       expands: (state, level) => {
@@ -195,7 +206,7 @@ class TlcTraceCheck {
         this.#isAside = true;
         for (const after of successors) {
           coverage.addChange(level, state, after);
-          session.aside(() => coverage.inferAction(state, after, []));
+          session.aside(() => coverage.addStep(state, after, { definition: next, args: [] }, []));
         }
         this.#isAside = false;
       },

@@ -10,7 +10,7 @@ import { stateText } from "../explanations/finding.ts";
 import { mistakeText, type ModelSource, type OpenModel } from "../model-source.ts";
 import type { WrittenLine } from "../verdict.ts";
 import { attempt } from "./attempt.ts";
-import { type Judgement, unevaluated } from "./foreign-check.ts";
+import { type Judgement, unevaluated } from "./foreign-finding.ts";
 import { refusal, violation } from "./foreign-finding.ts";
 import { falseConditions } from "./foreign-specification.ts";
 import { PropertyMonitor } from "./property-monitor.ts";

@@ -5,9 +5,10 @@ import { invariantTable } from "../invariant-table.ts";
 import { invariantWords, stepWords } from "../explanations/invariant-words.ts";
 import { unconfirmedInvariants } from "../overdue-guests.ts";
 import { unexercisedBy } from "../unexercised.ts";
-import type { AcceptedVerdict } from "../verdict.ts";
+import type { AcceptedVerdict, Race } from "../verdict.ts";
 
 const width = 120;
+const mostBranches = 20;
 
 /** Returns a line for each main invariant, and one for all the rest. Another specification has only main invariants. */
 export function mainInvariantsText(verdict: AcceptedVerdict): string[] {
@@ -25,14 +26,34 @@ export function mainInvariantsText(verdict: AcceptedVerdict): string[] {
 }
 
 /** Returns a line for each invariant of another system, and the actions that never came up. */
-export function foreignCoverageText(verdict: AcceptedVerdict): string[] {
-  const invariants = Object.entries(verdict.exercised).map(([invariant, count]) => {
-    const outcome = count === 0 ? "not exercised (no step changed its variables)" : `held in ${counted(count, "step")}`;
-    return `  ${invariant}: ${outcome}`;
+export function foreignCoverageText(verdict: AcceptedVerdict, hasDetails: boolean): string[] {
+  const { order, races = [], untaken = [], untakenBranches = [] } = verdict.foreign ?? {};
+  const raced = races.map(({ law }) => law);
+  const invariants = Object.entries(verdict.exercised).flatMap(([invariant, count]) => {
+    const steps = counted(count, "step");
+    const held = order === undefined ? `held in ${steps}` : `holds in the order found (${steps})`;
+    if (raced.includes(invariant)) return [];
+    return `  ${invariant}: ${count === 0 ? "not exercised (no step changed its variables)" : held}`;
   });
-  const { actions } = unexercisedBy(verdict);
-  const absent = actions.length === 0 ? ["  all actions came up"] : wrapped("  actions that never came up: ", actions);
-  return [...invariants, ...absent];
+  const branches = untakenBranches.filter(({ within }) => !untaken.includes(within));
+  const shown = hasDetails ? branches : branches.slice(0, mostBranches);
+  return [
+    ...invariants,
+    ...races.flatMap(raceText),
+    ...(untaken.length === 0 ? ["  all actions came up"] : wrapped("  actions that never came up: ", untaken)),
+    ...(branches.length === 0 ? [] : ["  branches that no step has taken:"]),
+    ...shown.map(({ at, kind, within, text }) => `    ${at}  in ${within}: ${kind} ${text}`),
+    ...(shown.length < branches.length ? [`    and ${branches.length - shown.length} more (see --details)`] : []),
+  ];
+}
+
+function raceText({ law, excerpt, stateAfter }: Race): string[] {
+  const short = (text: string): string => (text.length > 2 * width ? `${text.slice(0, 2 * width)} …` : text);
+  return [
+    `  ${law}: not confirmed. The clocks also allow an order that breaks it, which ends with:`,
+    ...excerpt.map(({ file, line, text }) => `    ${file}:${line}  ${short(text)}`),
+    ...stateAfter.map(({ name, value }) => `    /\\ ${name} = ${short(value)}`),
+  ];
 }
 
 /** Returns a line for each invariant, and the actions that never came up. */

@@ -30,6 +30,7 @@ td { border-top: 1px solid var(--rule); padding: 2px 8px 2px 0; vertical-align: 
 .row { cursor: pointer; } .row rect { fill: transparent; } .row:hover rect { fill: var(--code); } .row.chosen rect { fill: var(--chosen); }
 .row.bad rect { fill: var(--badPaper); } .row text { stroke: none; } .row.bad text { fill: var(--bad); font-weight: 700; }
 svg text { fill: var(--ink); font: 12px system-ui, sans-serif; paint-order: stroke; stroke: var(--paper); stroke-width: 4px; stroke-linejoin: round; } svg text.quiet { fill: var(--quiet); font-size: 11px; }
+.interval { fill: var(--arrow); fill-opacity: 0.2; stroke: var(--arrow); } .interval.bad { fill: var(--bad); stroke: var(--bad); } .interval.chosen { fill-opacity: 0.6; }
 #lanes { pointer-events: none; --edge: var(--quiet); --blue: var(--arrow); }
 @media (max-width: 800px) { main { flex-direction: column; } #details { width: 100%; max-width: none; border-left: 0; border-top: 1px solid var(--rule); height: 45%; } }
 `;

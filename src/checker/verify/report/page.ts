@@ -10,9 +10,9 @@ import { MessageMatcher } from "../../../trace/reading/messages.ts";
 import { withNames } from "../explanations/node-names.ts";
 import { escaped, scriptSafe } from "./html-text.ts";
 import { pageStyle } from "./page-style.ts";
-import type { FindingData } from "./report-data.ts";
+import type { FindingData, ShownLine } from "./report-data.ts";
 import { reportScript } from "./report-script.ts";
-import type { RejectedVerdict, UndecidedVerdict } from "../verdict.ts";
+import type { RejectedVerdict, UndecidedVerdict, WrittenLine } from "../verdict.ts";
 
 type Found = RejectedVerdict | UndecidedVerdict;
 
@@ -73,28 +73,53 @@ function titleOf(verdict: Found): string {
 }
 
 /** Returns the lines of another system. Each value of their field `node` has a lane, or else each file. */
-function excerptData({ excerpt, states, steps }: Found): Partial<FindingData> {
+function excerptData({ excerpt, blocked = [], states, steps }: Found): Partial<FindingData> {
   if (excerpt === undefined) return {};
-  const rows = excerpt.map(({ file, line, text }) => {
-    const { node, action, event } = parseObject(text) ?? {};
-    const name = [action, event].find((field) => typeof field === "string") ?? "Step";
+  // The last line of the excerpt is the first of those that cannot follow.
+  const all = [...excerpt, ...blocked.slice(1)];
+  const spans = rowSpans(all.map(({ interval }) => interval));
+  const rows = all.map(({ file, line, text, node, action }, index) => {
+    const fields = parseObject(text) ?? {};
+    const name = [action, fields["action"], fields["event"]].find((field) => typeof field === "string") ?? "Step";
     return {
       file,
       number: line,
       text,
-      event: { event: name, node: typeof node === "string" ? node : basename(file), clock: line },
+      span: spans[index],
+      why: index < excerpt.length ? undefined : blocked[index - excerpt.length + 1]?.why,
+      event: { event: name, node: node ?? basename(file), clock: line },
     };
   });
   const nodes = [...new Set(rows.map(({ event }) => event.node))].sort();
-  const files = [...new Set(excerpt.map(({ file }) => file))];
+  const files = [...new Set(all.map(({ file }) => file))];
   const lines = rows.map((row) => ({
     ...row,
     column: nodes.indexOf(row.event.node),
     file: files.indexOf(row.file),
     state: states.find(({ file, line }) => file === row.file && line === row.number)?.state,
   }));
-  const failing = lines.length - 1;
+  const failing = excerpt.length - 1;
   return { nodes: nodes.map((id) => ({ id, name: id })), files, lines, failing, left: Math.max(0, steps - failing) };
+}
+
+/**
+ * Returns for each interval the first and the last row that it covers. The rows have the order of the search, so the
+ * time of a row is the latest start up to it.
+ */
+function rowSpans(intervals: readonly WrittenLine["interval"][]): readonly ShownLine["span"][] {
+  let latest = Number.NEGATIVE_INFINITY;
+  const times = intervals.map((interval) => (latest = Math.max(latest, interval?.[0] ?? latest)));
+  return intervals.map((interval, row) => {
+    if (interval === undefined) return undefined;
+    const [start, end] = interval;
+    return [
+      times.findIndex((time) => time >= start),
+      Math.max(
+        row,
+        times.findLastIndex((time) => time <= end),
+      ),
+    ];
+  });
 }
 
 /** Returns the rows to show, the number of lines before them, and whether more lines follow. */

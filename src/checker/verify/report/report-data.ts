@@ -33,6 +33,10 @@ export interface ShownLine {
   readonly event: ShownEvent;
   /** The line of another system. Then `event` has only what the diagram shows, and the number of the line as clock. */
   readonly text?: string;
+  /** The first and the last of `lines` during which its step may have taken place. */
+  readonly span?: readonly [first: number, last: number] | undefined;
+  /** For the next line of another node than the failing one: why it cannot follow. */
+  readonly why?: string | undefined;
 }
 
 /** A line of the trace. It has all its fields; these are the ones that the script reads. */
@@ -63,6 +67,7 @@ export interface ShownDifference {
   readonly conjunct: string;
   readonly within: readonly string[];
   readonly values: readonly { readonly expression: string; readonly value: string }[];
+  readonly contrast?: readonly string[];
 }
 
 /** A variable of the specification, as in `VariableText` of a verdict. */

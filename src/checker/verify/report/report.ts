@@ -11,6 +11,7 @@ import { spaceTimeText } from "./space-time.ts";
 import type { RunVerdict } from "../sum.ts";
 import type {
   AcceptedVerdict,
+  BlockedLine,
   CheckpointReference,
   Difference,
   Examined,
@@ -48,7 +49,8 @@ export function verdictText(verdict: Verdict, hasDetails = false): string {
 export function verdictJson(verdict: Verdict, runs?: readonly RunVerdict[]): string {
   const each = runs?.map(({ run, verdict: { kind, steps, lines } }) => ({ run, kind, steps, lines }));
   const absent = verdict.kind === "accepted" ? { unexercised: unexercisedBy(verdict) } : {};
-  const unconfirmed = verdict.overdue === undefined ? {} : { unconfirmed: unconfirmedInvariants(verdict) };
+  const unconfirmed =
+    unconfirmedInvariants(verdict).length === 0 ? {} : { unconfirmed: unconfirmedInvariants(verdict) };
   return JSON.stringify(
     {
       ok: verdict.kind === "accepted",
@@ -121,7 +123,7 @@ function acceptedText(verdict: AcceptedVerdict, names: Names, hasDetails: boolea
       summaryText(verdict),
       ...readingText(verdict),
       ...(hasDetails ? countsText(verdict, names) : []),
-      ...foreignCoverageText(verdict),
+      ...foreignCoverageText(verdict, hasDetails),
     ];
   const checkpoints = [
     ...(from === undefined ? [] : [`  begin   ${checkpointText(from)}`]),
@@ -166,7 +168,7 @@ function findingText(title: string, finding: Finding, names: Names): string[] {
       "  the previous lines of all nodes",
       ...finding.context.map((line) => `    ${renderLine(line.event, names)}`),
     );
-  text.push(...previousLinesText(finding.excerpt ?? []));
+  text.push(...previousLinesText(finding.excerpt ?? []), ...blockedText(finding.blocked ?? []));
   const diagram = spaceTimeText(finding, names);
   if (diagram.length > 0)
     text.push("", "  around it: time runs downwards, and an arrow ends where its message is received", ...diagram);
@@ -187,6 +189,16 @@ function previousLinesText(excerpt: readonly WrittenLine[]): string[] {
   return lines.length === 0 ? [] : ["", "  the previous lines", ...lines];
 }
 
+function blockedText(blocked: readonly BlockedLine[]): string[] {
+  const lines = blocked.flatMap(({ file, line, node, text, why }) => [
+    `    ${node === undefined ? "" : `${inOneLine(node)}, `}${inOneLine(file)}:${line}  ${shortened(text, new Map())}`,
+    `        ${inOneLine(why)}`,
+  ]);
+  return lines.length === 0
+    ? []
+    : ["", "  no order gets further; the next line of each node, and why it cannot follow", ...lines];
+}
+
 function differenceText(difference: Difference, names: Names): string[] {
   const within = difference.within.length === 0 ? "" : `   in ${difference.within.join(" > ")}`;
   return [
@@ -195,6 +207,8 @@ function differenceText(difference: Difference, names: Names): string[] {
       ({ expression, value }) =>
         `        ${expression} ${value === "TRUE" || value === "FALSE" ? "is" : "="} ${shortened(value, names)}`,
     ),
+    ...(difference.contrast === undefined ? [] : ["        the two sides differ:"]),
+    ...(difference.contrast ?? []).map((place) => `          ${shortened(place, names)}`),
   ];
 }
 
@@ -220,9 +234,29 @@ const readings = {
   "own-trace": "by the specification itself",
 } as const;
 
+const orders = { interval: "their intervals", skew: "the skew of their times", "vector-clock": "their vector clocks" };
+
 function readingText({ foreign }: Examined): string[] {
-  const between = foreign?.hasUnlogged === true ? ", with steps of Unlogged between them" : "";
-  return foreign === undefined ? [] : [`  the lines were read ${readings[foreign.reading]}${between}`];
+  if (foreign === undefined) return [];
+  const { mapping, order, constants = [], hasTriedAllOrders } = foreign;
+  const between = foreign.hasUnlogged === true ? ", with steps of Unlogged between them" : "";
+  const how =
+    mapping !== undefined && foreign.reading === "plain"
+      ? `by the mapping ${inOneLine(mapping.file)}`
+      : readings[foreign.reading];
+  const others =
+    hasTriedAllOrders === undefined
+      ? ""
+      : `; ${hasTriedAllOrders ? "all" : "only some"} other orders were searched for races`;
+  const skipped =
+    mapping &&
+    `${counted(mapping.skipped.json, "other JSON line")} and ${counted(mapping.skipped.text, "line")} of text`;
+  return [
+    `  the lines were read ${how}${between}`,
+    ...(skipped === undefined ? [] : [`  the mapping skipped ${skipped}`]),
+    ...constants.map(({ name, value }) => `  from the lines: ${name} = ${shortened(value, new Map())}`),
+    ...(order === undefined ? [] : [`  their order was searched within ${orders[order]}${others}`]),
+  ];
 }
 
 function warningText(examined: Examined): string[] {

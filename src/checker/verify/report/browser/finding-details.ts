@@ -17,6 +17,7 @@ export function showLine(data: FindingData, line: ShownLine, index: number): voi
   append(details, "h2", {}, `${event.event} of ${nodeName(data, line)}${clock}`);
   append(details, "p", { class: "quiet" }, `${data.files[line.file]}:${line.number}`);
   if (index === data.failing) showFinding(data);
+  if (line.why !== undefined) append(details, "p", {}, `It cannot follow either: ${line.why}.`);
   showSender(data, line);
   showReceivers(data, index);
   append(details, "h2", {}, "The line");
@@ -35,13 +36,18 @@ export function showFinding(data: FindingData): void {
   showTable(data, "What the step makes of the state", stateAfter.map(variableRow));
 }
 
-function showDifference(data: FindingData, { at, conjunct, within, values }: ShownDifference): void {
+function showDifference(data: FindingData, { at, conjunct, within, values, contrast = [] }: ShownDifference): void {
   append(details, "p", { class: "quiet" }, within.length === 0 ? at : `${at}   in ${within.join(" > ")}`);
   const valueLines = values.map(({ expression, value }) => {
     const verb = value === "TRUE" || value === "FALSE" ? "is" : "=";
     return `    ${withNodeNames(data, `${expression} ${verb} ${value}`)}`;
   });
-  append(details, "pre", { class: "bad" }, [conjunct, ...valueLines].join("\n"));
+  append(
+    details,
+    "pre",
+    { class: "bad" },
+    [conjunct, ...valueLines, ...contrast.map((place) => `    ${place}`)].join("\n"),
+  );
 }
 
 function showSender(data: FindingData, { sender, early, event }: ShownLine): void {

@@ -118,7 +118,28 @@ export class FindingDiagram implements Diagram {
       { lane: this.#laneWidth, row: this.#rowHeight, first, last },
     );
     const group = append(drawing, "g", { id: "lanes", transform: `translate(${lanesLeft})` });
+    this.#drawIntervals(group, first, last);
     drawShapes(group, lanes.shapes(this.#selected));
+  }
+
+  /**
+   * Draws a bar in its lane for each interval. Neighbours in one lane may share rows, so they take turns in the side.
+   */
+  #drawIntervals(group: Element, first: number, last: number): void {
+    const counts = new Map<number, number>();
+    for (const [index, { span, column }] of this.#data.lines.entries()) {
+      const count = counts.get(column) ?? 0;
+      counts.set(column, count + 1);
+      if (span === undefined || span[1] < first || span[0] >= last) continue;
+      const classes = classNames({
+        interval: true,
+        bad: index === this.#data.failing,
+        chosen: index === this.#selected,
+      });
+      const x = (column + 0.5) * this.#laneWidth - (count % 2 === 0 ? 9 : 3);
+      const height = (span[1] - span[0] + 0.8) * this.#rowHeight;
+      append(group, "rect", { class: classes, x, y: (span[0] + 0.1) * this.#rowHeight, width: 12, height, rx: 4 });
+    }
   }
 
   /** Returns the rows from `first` to before `last`. */

@@ -63,8 +63,7 @@ test("an array in an argument becomes a set where Next takes sets, also if they 
 });
 
 test.each([
-  ["9007199254740992", "beyond 2^53 - 1"],
-  ["-1700000000000000001", "beyond 2^53 - 1"],
+  ["-1.7e18", "beyond 2^53 - 1"],
   ["1e999", "beyond 2^53 - 1"],
   ["0.5", "0.5 is not an integer"],
   [`${"[".repeat(200)}${"]".repeat(200)}`, "nested more than 100 times"],

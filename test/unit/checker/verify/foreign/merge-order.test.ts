@@ -3,7 +3,9 @@ import { join, relative } from "node:path";
 import { gzipSync } from "node:zlib";
 import { fc, test as property } from "@fast-check/vitest";
 import { describe, expect, test } from "vitest";
-import { checkForeignRun, type ForeignCheckOptions } from "../../../../../src/checker/verify/foreign/foreign-check.ts";
+import type { ForeignCheckOptions } from "../../../../../src/checker/verify/foreign/run-steps.ts";
+import { FieldPath } from "../../../../../src/checker/verify/foreign/field-path.ts";
+import { checkForeignRun } from "../../../../../src/checker/verify/foreign/foreign-check.ts";
 import { loadForeignSpecification } from "../../../../../src/checker/verify/foreign/foreign-specification.ts";
 import { compareKeys, mergeKeyOf } from "../../../../../src/checker/verify/foreign/merge-key.ts";
 import { foreignRuns } from "../../../../../src/checker/verify/foreign/run-files.ts";
@@ -75,7 +77,7 @@ describe("keys", () => {
     expect(verdictOf(files)).toMatchObject({ kind: "undecided", what: expect.stringContaining("one order as texts") });
   });
 
-  const keyOf = (json: string) => mergeKeyOf(JSON.parse(`{"t":${json}}`), "t", `{"t":${json}}`)!;
+  const keyOf = (json: string) => mergeKeyOf(JSON.parse(json), new FieldPath("t"), `{"t":${json}}`)!;
   const near = fc.tuple(fc.bigInt(-(10n ** 21n), 10n ** 21n), fc.bigInt(-3n, 3n));
 
   property.prop([near, fc.nat(12)])("numbers are compared as their digits say", ([one, distance], scale) => {

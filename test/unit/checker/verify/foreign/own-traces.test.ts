@@ -164,7 +164,8 @@ test("fields without a value in TLA+ matter only if they are computed with", asy
   const verdictWith = (condition: string) =>
     prepared(`Next == Consume /\\ ${condition}`, "INIT Init NEXT Next POSTCONDITION Whole", text).verify();
   expect((await verdictWith("TRUE")).kind).toBe("accepted");
-  for (const condition of ["Log[at].ns > 0", "Log[at].ns \\in Nat"])
+  expect((await verdictWith("Log[at].ns > 0 /\\ Log[at].ns \\in Nat")).kind).toBe("accepted");
+  for (const condition of ["Log[at].ns + 1 > 0", "Log[at].ns % 2 = 0"])
     expect(await verdictWith(condition)).toMatchObject({
       kind: "undecided",
       line: 1,
