@@ -9,8 +9,8 @@ test("a patch replaces its text literally", () => {
 });
 
 test("a patch that does not match exactly once fails with its file and its text", () => {
-  expect(() => patched("if (b < a) stop();", patch)).toThrow(/dist\/raft\/commit\.js .* 0 times.*: a > b/);
-  expect(() => patched("a > b || a > b", patch)).toThrow(/dist\/raft\/commit\.js .* 2 times.*: a > b/);
+  expect(() => patched("if (b < a) stop();", patch)).toThrow(/dist\/core\/raft\/commit\.js .* 0 times.*: a > b/);
+  expect(() => patched("a > b || a > b", patch)).toThrow(/dist\/core\/raft\/commit\.js .* 2 times.*: a > b/);
 });
 
 test("a patch must change one line", () => {
