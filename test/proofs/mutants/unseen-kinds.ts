@@ -36,6 +36,11 @@ export const unseenKinds: readonly UnseenKind[] = [
     covers: (_, finding) => isKill(finding, /in \w*outage\w*,/i),
   },
   {
+    row: "A worker ends its guests as after a lost lease",
+    covers: ({ file }, { text }) =>
+      file === "core/worker/lease/lease-keeper.ts" && text.endsWith("is stopped without an entry"),
+  },
+  {
     row: "A driver fails to start or resume a guest",
     covers: (_, finding) => isKill(finding, new RegExp(`${afterFailedCommand}$`)),
   },
