@@ -1,10 +1,11 @@
 /**
- * Times a full backup and a restore of a disk, beside restic on the same file system:
+ * Times a full, encrypted backup and a restore of a disk, beside restic on the same file system:
  * `npm run bench -- backup-speed --mib 2048 --rounds 3`. The disk has the files of `/usr`, which compress as those of a
  * guest do. `--former COMMIT` also measures that version. Each restored disk is compared with the original.
  */
 
 import { execFileSync, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { loadavg, tmpdir } from "node:os";
@@ -90,8 +91,11 @@ async function blixardRounds(name: string, program: string): Promise<() => Promi
   await json("vm stop db --wait");
   execFileSync("dd", [`if=${original}`, `of=${await diskOf("db")}`, "bs=1M", "conv=notrunc", "status=none"]);
   const file = join(directory, "db.vmbackup");
+  const key = join(directory, name, "key");
+  fs.writeFileSync(key, randomBytes(32), { mode: 0o600 });
+  const flags = ["--key-file", key, "--addr", node.address];
   const timed = (...args: readonly string[]) =>
-    costOf([process.execPath, programFileIn(program), "vm", ...args, "--addr", node.address], node.pid);
+    costOf([process.execPath, programFileIn(program), "vm", ...args, ...flags], node.pid);
   return async () => {
     const backup = await timed("backup", "db", file);
     const restore = await timed("restore", file, "--name", "copy");

@@ -14,6 +14,7 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map([
   ["learners", { file: "learners.ts", about: "what learners cost the leader" }],
   ["fleet", { file: "fleet.ts", about: "50 daemons beside 10: at rest, with VMs, and when a quarter of them dies" }],
   ["backup-speed", { file: "backup-speed.ts", about: "a full backup and a restore, beside restic" }],
+  ["backup-ways", { file: "backup-ways.ts", about: "backups and restores by TLS and S3, of running VMs, and clones" }],
   ["copy", { file: "replica.ts", about: "what a replica of a disk costs a guest" }],
   ["firewall", { file: "firewall.ts", about: "what 64 firewall rules cost the TCP throughput of a guest" }],
   ["events", { file: "event-costs.ts", about: "what a reboot, a restart, a move and a failover read and write" }],

@@ -1,14 +1,15 @@
 /**
  * Memory for chunks of disks, which is used again. New memory of this size would cost more than all other steps of a
- * copy together, because the kernel provides it page by page and clears it.
+ * copy together, because the kernel provides it page by page and clears it. Buffers that wait for the garbage
+ * collector cost even more: V8 collects its whole heap for about each 64 MiB of them.
  */
 
 /** A chunk of 1 MiB together with the other fields of its message. */
 const blockBytes = 1024 * 1024 + 4096;
-/** Smaller buffers are cheap, because the allocator keeps their memory. */
-const leastBytes = 256 * 1024;
-/** Number of free blocks that are kept. Both sides of a copy together need fewer. */
-const mostFree = 8;
+/** A smaller buffer is not worth a block. */
+const leastBytes = 32 * 1024;
+/** Number of free blocks that are kept. A backup or a restore has fewer in use at once. */
+const mostFree = 16;
 
 const free: ArrayBuffer[] = [];
 const taken = new WeakSet<ArrayBufferLike>();
@@ -32,4 +33,13 @@ export function returnMemory({ buffer }: Uint8Array): void {
 /** Makes sure that the memory of this buffer is not used again, because several users have parts of it. */
 export function keepMemory({ buffer }: Uint8Array): void {
   taken.delete(buffer);
+}
+
+/**
+ * Frees a buffer that zlib, a cipher or a socket has allocated, without waiting for the garbage collector. Nothing may
+ * use its memory any more; all views of it become empty. Has no effect on a part of the pool of Node.js.
+ */
+export function freeMemory({ buffer, length }: Uint8Array): void {
+  const isAlone = length === buffer.byteLength || buffer.byteLength > 2 * Buffer.poolSize;
+  if (isAlone && length > 0) (buffer as ArrayBuffer).transfer(0);
 }

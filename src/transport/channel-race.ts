@@ -52,6 +52,10 @@ export class Attempt {
     return this.#sockets.size > 0;
   }
 
+  get usesFirstRoute(): boolean {
+    return this.#routes.length === this.target.routes.length - 1;
+  }
+
   /** Starts or continues to connect. `onChange` is called when the state may have changed. */
   advance(onChange: () => void): "connecting" | "ready" | "failed" {
     const channel = this.client.getChannel();

@@ -19,13 +19,20 @@ import { isOwnAddress } from "../base/loopback-address.ts";
 import { hungDaemonMs, machineSilenceMs, nextAddressAfterMs } from "../base/time-limits.ts";
 import type { NodeId } from "../core/raft/message.ts";
 import { type Caller, clientField, secretField, sourceField, writeCaller } from "./access/caller.ts";
-import { openChannel } from "./channel.ts";
+import { parseAddress } from "./address.ts";
+import { daemonSilenceMs, openChannel } from "./channel.ts";
+import { ChunkSender } from "./chunk-stream.ts";
+import type { Dial } from "./http2/dialled-stream.ts";
+import type { Refusal } from "./http2/message-stream.ts";
 import { type Attempt, ChannelRace, type OpenChannel, type Target } from "./channel-race.ts";
 import { insecure } from "./access/credentials.ts";
 import { requestSection } from "./volume-sections.ts";
 import { openVolumeStream } from "./volume-stream.ts";
 import {
+  type DiskChunk,
+  type HeldDiskRequest,
   type VmCarryRequest,
+  type VmDiskPiece,
   clusterMethods,
   imageMethods,
   kvMethods,
@@ -109,6 +116,10 @@ export interface Connection {
   readonly image: Calls<typeof imageMethods> & Streams<typeof imageMethods>;
   /** Connects to another daemon of the cluster with the same options. Calls to a machine that is off fail early. */
   connectTo(address: string, timeoutMs: number): Connection;
+  /** Like `vm.readHeldDisk`, but faster for many chunks: it uses a connection of its own. See `requestSection`. */
+  readSection(request: Init<HeldDiskRequest>, options?: StreamOptions): AsyncIterable<VmDiskPiece>;
+  /** Like `vm.writeDisk`, but faster for many chunks: it uses one stream for all. See `chunk-stream.ts`. */
+  sendChunk(chunk: Init<DiskChunk>, options?: CallOptions): Promise<void>;
   /** Opens the connection over which the disk of a VM comes in a live migration. It does not end with `close`. */
   openDisk(move: Init<VmCarryRequest>): Duplex;
   close(): void;
@@ -195,17 +206,22 @@ export function connectClient(address: string, options: ClientOptions): Connecti
   const line = new Line(address, options);
   const { node, socket: _socket, others: _others, ...same } = options;
   const vm = callsOf(vmMethods, line);
-  /** Calls of a node in its own name, which need neither the socket of the daemon nor the name of a user. */
-  const isNode = node !== undefined && options.client === undefined;
+  const fromWorker = <Request>(method: Method<Request, VmDiskPiece, false, true>, request: Init<Request>) => {
+    const { security = insecure } = options;
+    const dial = { address: parseAddress(address), security, node, silenceMs: daemonSilenceMs };
+    const errorOf = (reason: Refusal): Error =>
+      fromStatus(reason) ?? new UserError("UNREACHABLE", `the connection to ${address} broke: ${reason.details}`);
+    return requestSection(dial, method, request, errorOf);
+  };
   return {
     address,
     cluster: callsOf(clusterMethods, line),
     kv: callsOf(kvMethods, line),
     vm: {
       ...vm,
-      readDisk: (request) => requestSection(address, options, vmMethods.readDisk, request),
+      readDisk: (request) => fromWorker(vmMethods.readDisk, request),
       readHeldDisk: (request, limits) =>
-        isNode ? requestSection(address, options, vmMethods.readHeldDisk, request) : vm.readHeldDisk(request, limits),
+        node === undefined ? vm.readHeldDisk(request, limits) : fromWorker(vmMethods.readHeldDisk, request),
     },
     service: callsOf(serviceMethods, line),
     task: callsOf(taskMethods, line),
@@ -215,6 +231,8 @@ export function connectClient(address: string, options: ClientOptions): Connecti
       if (options.web !== undefined) throw new UserError("UNREACHABLE", "the web console reaches only its own daemon");
       return connectClient(other, { ...same, timeoutMs, acceptMs: machineSilenceMs });
     },
+    readSection: (request, limits) => line.readSection(request, limits),
+    sendChunk: (chunk, limits) => line.sendChunk(chunk, limits),
     openDisk: (move) => openVolumeStream(address, options, move),
     close: () => line.close(),
   };
@@ -252,11 +270,17 @@ class Line {
   #stopWatching: (() => void) | undefined;
   /** Why the server was not accepted at the last attempt to connect. grpc-js passes on only the text of an error. */
   #refusal: UserError | undefined;
+  readonly #address: string;
+  readonly #options: ClientOptions;
+  #chunks: ChunkSender | undefined;
+  #isClosed = false;
 
   constructor(address: string, options: ClientOptions) {
     const { timeoutMs, acceptMs, security = insecure, node, client, web } = options;
     if (client !== undefined) this.#metadata.set(clientField, writeCaller(client));
     if (web?.secret != null) this.#metadata.set(secretField, web.secret);
+    this.#address = address;
+    this.#options = options;
     this.#source = web?.source;
     this.#timeoutMs = timeoutMs;
     this.#acceptMs = acceptMs;
@@ -335,10 +359,42 @@ class Line {
     }
   }
 
+  readSection(request: Init<HeldDiskRequest>, limits: StreamOptions = {}): AsyncIterable<VmDiskPiece> {
+    const method = vmMethods.readHeldDisk;
+    const { winner } = this.#race;
+    if (winner === undefined || this.#isClosed) return this.stream(method, request, limits);
+    const sending = { address: winner.target.address, wasConnected: true, timeoutMs: limits.timeoutMs ?? Infinity };
+    const errorOf = (reason: Refusal): Error => this.#explain(reason, method, sending);
+    return requestSection(this.#dialOf(winner), method, request, errorOf, limits);
+  }
+
+  /** If a stream has ended without confirming a chunk, no other one is tried. */
+  async sendChunk(chunk: Init<DiskChunk>, { timeoutMs = this.#timeoutMs }: CallOptions = {}): Promise<void> {
+    const endMs = performance.now() + timeoutMs;
+    const { winner } = this.#race;
+    if (winner !== undefined && !this.#isClosed) {
+      if (this.#chunks === undefined || (this.#chunks.isOver && this.#chunks.hasConfirmed))
+        this.#chunks = new ChunkSender(this.#dialOf(winner));
+      const outcome = this.#chunks.isOver ? "unconfirmed" : await this.#chunks.send(chunk, timeoutMs);
+      if (outcome === "confirmed") return;
+      if (outcome === "late") throw timedOut(winner.target.address, timeoutMs, true);
+    }
+    await this.call(vmMethods.writeDisk, chunk, { timeoutMs: Math.max(1, Math.ceil(endMs - performance.now())) });
+  }
+
   close(): void {
+    this.#isClosed = true;
     this.#mayMove = false;
     this.#endWatch();
     this.#race.close();
+    this.#chunks?.close();
+  }
+
+  /** Describes another connection by the same route. */
+  #dialOf({ target, usesFirstRoute }: Attempt): Omit<Dial, "path"> {
+    const { security = insecure, node, silenceMs = hungDaemonMs } = this.#options;
+    const socket = target.address === this.#address && usesFirstRoute ? this.#options.socket : undefined;
+    return { address: parseAddress(target.address), security, node, socket, silenceMs, metadata: this.#headers() };
   }
 
   #headers(): Metadata {
@@ -392,7 +448,7 @@ class Line {
     this.#stopWatching = undefined;
   }
 
-  #explain(error: ServiceError, method: AnyMethod, { address, wasConnected, timeoutMs }: Sending): UserError {
+  #explain(error: Refusal, method: AnyMethod, { address, wasConnected, timeoutMs }: Sending): UserError {
     const decoded = fromStatus(error);
     if (decoded !== undefined) return decoded;
     if (!wasConnected) return this.#refusal ?? this.#unreachable(address, reasonOf(error.details));

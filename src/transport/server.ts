@@ -19,14 +19,14 @@ import { findGroup, prepareSocketPath } from "./admin-socket.ts";
 import { type CallObserver, countNames, measured, methodName } from "./serving/call-observer.ts";
 import { type Caller, callerField, readCaller, stranger } from "./access/caller.ts";
 import { peerGoneS, serverOptions } from "./channel.ts";
-import { type SectionParts, serveSection } from "./volume-sections.ts";
+import { serveChunks } from "./chunk-stream.ts";
+import { type SectionParts, serveSection, type StreamParts } from "./volume-sections.ts";
 import { acceptVolumeStream } from "./volume-stream.ts";
 import type { OnFailure } from "./serving/failed-call.ts";
 import { Health, healthMethods } from "./serving/health.ts";
 import { type Limits, defaultLimits } from "./serving/limits.ts";
 import type { StreamService } from "./http2/connection.ts";
 import { Listener } from "./http2/listener.ts";
-import type { Refusal } from "./http2/message-stream.ts";
 import type { HandshakeCounts } from "./tls/gate.ts";
 import type { AnyCall, UnaryMethod } from "./http2/unary-call.ts";
 import {
@@ -362,6 +362,10 @@ function addServices(server: Server, { handlers, sessionLimits }: ServerOptions,
   context.duplex.set(vmMethods.mirrorDisk.path, { serve: open });
   addSections(vmMethods.readDisk, (request, call) => vm.readDisk(request, call), context);
   addSections(vmMethods.readHeldDisk, (request, call) => vm.readHeldDisk(request, call), context);
+  const chunkParts = streamPartsOf(vmMethods.writeChunks.path, context);
+  const serveDisk: StreamService["serve"] = (stream) =>
+    serveChunks(stream, async (chunk, call) => vm.writeDisk(chunk, call), chunkParts);
+  context.duplex.set(vmMethods.writeChunks.path, { serve: serveDisk, hasChunks: true });
   // Users may read a console in a pager. The console is stored in a file, so a waiting reader costs nothing.
   const patient = { ...context, readerTimeoutMs: Infinity };
   addService(server, vmMethods, vm, patient);
@@ -369,22 +373,22 @@ function addServices(server: Server, { handlers, sessionLimits }: ServerOptions,
   addService(server, taskMethods, task, patient);
 }
 
-function addReflection(reflection: Reflection, { duplex, streams, report }: Context): void {
-  for (const { path } of reflectionMethods) {
-    const toRefusal = (error: unknown): Refusal => statusOf(error, path, report);
-    const register = (end: (error: unknown) => void): (() => void) => streams.add(end, path);
-    duplex.set(path, { serve: (stream) => reflection.serve(stream, { register, toRefusal }) });
-  }
+function addReflection(reflection: Reflection, context: Context): void {
+  for (const { path } of reflectionMethods)
+    context.duplex.set(path, { serve: (stream) => reflection.serve(stream, streamPartsOf(path, context)) });
 }
 
 function addSections<Request>(
   method: SectionParts<Request>["method"],
   read: SectionParts<Request>["read"],
-  { duplex, streams, report }: Context,
+  context: Context,
 ): void {
-  const toRefusal = (error: unknown): Refusal => statusOf(error, method.path, report);
-  const register = (end: (error: unknown) => void): (() => void) => streams.add(end, method.path);
-  duplex.set(method.path, { serve: (stream) => serveSection(stream, { method, read, register, toRefusal }) });
+  const parts = { method, read, ...streamPartsOf(method.path, context) };
+  context.duplex.set(method.path, { serve: (stream) => serveSection(stream, parts) });
+}
+
+function streamPartsOf(path: string, { streams, report }: Context): StreamParts {
+  return { toRefusal: (error) => statusOf(error, path, report), register: (end) => streams.add(end, path) };
 }
 
 /** Creates the server. It listens after `bind` is called. */

@@ -1,27 +1,22 @@
 /**
- * `Vm.ReadDisk` and `Vm.ReadHeldDisk`: sections of a volume, from one worker to another. They are sent and received
- * directly on HTTP/2 frames. With grpc-js, most of the time of a move would be spent on copies of the data.
+ * `Vm.ReadDisk` and `Vm.ReadHeldDisk`: sections of a volume, from a worker to another one or to a command. They are
+ * sent and received directly on HTTP/2 frames. With grpc-js, most of the time of a move would be spent on copies of the data.
  */
 
+import { status } from "@grpc/grpc-js";
 import { returnMemory } from "../base/chunk-memory.ts";
-import { UserError } from "../base/errors.ts";
-import { parseAddress } from "./address.ts";
 import { AnswerReader, AnswerSender } from "./serving/answers.ts";
-import { daemonSilenceMs } from "./channel.ts";
-import { insecure } from "./access/credentials.ts";
-import { DialledStream } from "./http2/dialled-stream.ts";
+import { type Dial, DialledStream } from "./http2/dialled-stream.ts";
 import type { MessageStream, Refusal } from "./http2/message-stream.ts";
 import { type VmDiskPiece, vmMethods } from "./messages.generated.ts";
 import type { CallContext } from "./service.ts";
-import { fromStatus } from "./status.ts";
-import type { Dialled } from "./volume-stream.ts";
 import { encode, type Init, type Method } from "./wire.ts";
 
 type SectionMethod<Request> = Method<Request, VmDiskPiece, false, true>;
 
 const { responseSerialize, responseDeserialize } = vmMethods.readDisk;
 
-/** Tag of the field `data` of `VmDiskPiece`: number 5, type bytes. */
+/** Tag of the field `data` of `VmDiskPiece` and of `DiskChunk`: number 5, type bytes. */
 const dataTag = 42;
 const noBytes = Buffer.alloc(0);
 /** Flow-control window of the receiver, and the size of its reads. */
@@ -33,12 +28,15 @@ export interface PacedPiece extends Init<VmDiskPiece> {
   readonly portions?: AsyncIterable<Uint8Array>;
 }
 
-export interface SectionParts<Request> {
-  readonly method: SectionMethod<Request>;
-  readonly read: (request: Request, context: CallContext) => AsyncIterable<PacedPiece>;
+export interface StreamParts {
   /** Registers a function that ends the stream when the daemon stops; returns a function that removes it. */
   readonly register: (end: (error: unknown) => void) => () => void;
   readonly toRefusal: (error: unknown) => Refusal;
+}
+
+export interface SectionParts<Request> extends StreamParts {
+  readonly method: SectionMethod<Request>;
+  readonly read: (request: Request, context: CallContext) => AsyncIterable<PacedPiece>;
 }
 
 export function serveSection<Request>(
@@ -73,7 +71,7 @@ export function serveSection<Request>(
 async function sendPiece(answers: AnswerSender, { data = noBytes, portions, ...others }: PacedPiece): Promise<void> {
   const fields = responseSerialize(others);
   if (data.length === 0) return answers.send(fields);
-  const head = encode((writer) => writer.bytesHead(dataTag, data.length), undefined);
+  const head = dataHead(data.length);
   const messageBytes = fields.length + head.length + data.length;
   let sentBytes = 0;
   for await (const portion of portions ?? [data]) {
@@ -85,31 +83,37 @@ async function sendPiece(answers: AnswerSender, { data = noBytes, portions, ...o
   }
 }
 
-/** Requests a section from the worker at `address`. */
+/** Returns the bytes that precede the content of the field `data`. */
+export function dataHead(bytes: number): Buffer {
+  return encode((writer) => writer.bytesHead(dataTag, bytes), undefined);
+}
+
+export interface SectionLimits {
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
+}
+
+/** Requests a section. The caller may return the memory of each piece. */
 export async function* requestSection<Request>(
-  address: string,
-  { security = insecure, node }: Dialled,
+  dial: Omit<Dial, "path">,
   { path, requestSerialize }: SectionMethod<Request>,
   request: Init<Request>,
+  errorOf: (reason: Refusal) => Error,
+  { timeoutMs = Infinity, signal }: SectionLimits = {},
 ): AsyncGenerator<VmDiskPiece> {
-  const silenceMs = daemonSilenceMs;
-  const window = windowBytes;
-  const stream = new DialledStream({
-    address: parseAddress(address),
-    security,
-    node,
-    path,
-    silenceMs,
-    window,
-    readBytes,
-  });
+  signal?.throwIfAborted();
+  const stream = new DialledStream({ ...dial, path, window: windowBytes, readBytes });
   const answers = new AnswerReader(stream, requestSerialize(request));
-  const errorOf = (reason: Refusal): Error =>
-    fromStatus(reason) ?? new UserError("UNREACHABLE", `the connection to ${address} broke: ${reason.details}`);
+  const end = (code: status): void => (stream.abort(), answers.failed({ code, details: "the call was ended" }));
+  const cancel = (): void => end(status.CANCELLED);
+  const timer = timeoutMs < 2 ** 31 ? setTimeout(end, timeoutMs, status.DEADLINE_EXCEEDED) : undefined;
+  signal?.addEventListener("abort", cancel);
   try {
     for (let answer = await answers.next(errorOf); answer !== undefined; answer = await answers.next(errorOf))
       yield responseDeserialize(answer);
   } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", cancel);
     stream.abort();
   }
 }

@@ -3,7 +3,8 @@
 import type { Worker } from "node:worker_threads";
 import { reportedElsewhere } from "../../base/os/expected-errors.ts";
 import { groupsAhead, hasPeriod, type TraceRun } from "../../trace/reading/trace-files.ts";
-import { runTask, startThread } from "./thread-task.ts";
+import { runTask } from "../../base/os/thread-task.ts";
+import { startThread } from "./start-thread.ts";
 import { firstOf, type RunVerdict } from "./sum.ts";
 import type { Verdict } from "./verdict.ts";
 import type { RunCheckOptions, Share, VerifyOptions } from "./check-options.ts";

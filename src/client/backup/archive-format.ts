@@ -11,20 +11,23 @@
  *
  * In format 2, the table leaves out the entries of zeros. It consists of runs, in ascending order: the number of the
  * first entry and the number of entries, 4 bytes each, and then these entries.
+ *
+ * Format 3 has the table of format 2. A compressed piece is a zstd frame in it, and raw deflate in formats 1 and 2.
  */
 
 import { createHash } from "node:crypto";
 import type { ImageManifest } from "../../core/state-machine/model/vms/image-record.ts";
 import type { VmSpec } from "../../core/state-machine/model/records.ts";
+import { pieceBytes } from "../../base/os/packed-pieces.ts";
 
-export const pieceBytes = 1024 * 1024;
+export { pieceBytes };
 export const hashBytes = 32;
 /** Size of an entry in the table. */
 export const entryBytes = hashBytes + 10;
 
 export interface ArchiveHead {
   readonly blixard: "vm";
-  readonly format: 1 | 2;
+  readonly format: 1 | 2 | 3;
   /** Id of the point-in-time view of the disk. QEMU tracks the guest's later writes under this id. */
   readonly id: string;
   /** Wall clock of the point-in-time view, in milliseconds since the epoch. */
@@ -68,6 +71,11 @@ export interface Entry {
   readonly offset: number;
   readonly length: number;
   readonly isCompressed: boolean;
+}
+
+/** Returns how an archive compresses its pieces. */
+export function compressionOf({ format }: ArchiveHead): "deflate" | "zstd" {
+  return format === 3 ? "zstd" : "deflate";
 }
 
 export function piecesOf({ bytes }: ArchivedFile): number {

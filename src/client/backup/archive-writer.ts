@@ -3,12 +3,14 @@
  * name is always complete.
  */
 
-import { promisify } from "node:util";
-import { deflateRaw, deflateRawSync } from "node:zlib";
+import { zstdCompressSync } from "node:zlib";
+import { freeMemory, returnMemory } from "../../base/chunk-memory.ts";
+import { pack } from "../../base/os/packed-pieces.ts";
 import { type Section, sectionChunks, setHash } from "../../base/os/disk-section.ts";
 import {
   type ArchivedFile,
   type ArchiveHead,
+  compressionOf,
   type Entry,
   entryBytes,
   firstEntries,
@@ -21,21 +23,16 @@ import { PieceTable, runHeadBytes } from "./piece-table.ts";
 import { VmArchive } from "./vm-archive.ts";
 import type { ProgressReport } from "../session/progress.ts";
 
-const deflate = promisify(deflateRaw);
-
-/** With one chunk, a piece passes to the other thread only once. A larger hash table makes zlib faster, too. */
-const compression = { level: 1, memLevel: 9, chunkSize: pieceBytes };
-
 const samples = 32;
 const sampleBytes = 256;
 
-/** Random data, as on an encrypted disk, takes the most time to compress, and gains nothing. */
+/** Random data, as on an encrypted disk, takes long to compress, and gains nothing. */
 function mayShrink(content: Buffer): boolean {
   const step = Math.floor(content.length / samples);
   const sample = Buffer.concat(
     Array.from({ length: samples }, (_, at) => content.subarray(at * step, at * step + sampleBytes)),
   );
-  return deflateRawSync(sample, { level: 1 }).length < sample.length;
+  return zstdCompressSync(sample).length < sample.length;
 }
 
 export class ArchiveWriter {
@@ -71,19 +68,20 @@ export class ArchiveWriter {
     return this.#file.bytes;
   }
 
-  /** Adds a piece of a file, which must not change afterwards. The table has it after the next `flush`. */
+  /** Adds a piece of a file, and later returns its memory. The table has it after the next `flush`. */
   add(part: ArchivedFile["part"], chunkIndex: number, sha256: Buffer, content: Buffer): Promise<void> {
     const key = sha256.toString("latin1");
     const shrinks = !this.#shared.has(key) && mayShrink(content);
     return this.#pipeline.add(
-      shrinks ? deflate(content, compression) : Promise.resolve(content),
-      async (compressed) => {
+      shrinks ? pack(compressionOf(this.#head), content) : Promise.resolve(null),
+      async (packed) => {
         const known = this.#shared.get(key);
         if (known !== undefined) return this.#setEntry(part, chunkIndex, known);
-        const isCompressed = compressed.length < content.length;
-        const stored = isCompressed ? compressed : content;
+        const stored = packed ?? content;
         const offset = await this.#append(stored);
-        const entry = { sha256: Buffer.from(sha256), offset, length: stored.length, isCompressed };
+        const entry = { sha256: Buffer.from(sha256), offset, length: stored.length, isCompressed: packed !== null };
+        if (packed !== null) freeMemory(packed);
+        returnMemory(content);
         this.#setEntry(part, chunkIndex, entry);
         if (part === "image-disk") this.#shared.set(key, entry);
       },

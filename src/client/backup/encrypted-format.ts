@@ -13,6 +13,7 @@
  */
 
 import { createCipheriv, createDecipheriv } from "node:crypto";
+import { freeMemory } from "../../base/chunk-memory.ts";
 import type { BackupKey } from "../../base/os/backup-key.ts";
 import type { FileLabel } from "./file-store.ts";
 
@@ -57,11 +58,12 @@ export class FileCipher {
     return this.#open(kinds.label, Buffer.concat([Buffer.alloc(numberBytes), tag]), line) !== null;
   }
 
-  sealChunk(number: number, content: Buffer): Buffer {
-    return this.#seal(kinds.chunk, number, content, nothing);
+  /** Writes the record of a chunk to the beginning of `into`, and returns it. */
+  sealChunk(number: number, content: Buffer, into: Buffer): Buffer {
+    return this.#seal(kinds.chunk, number, content, nothing, into);
   }
 
-  /** The caller must compare the returned number with the chunk's index. */
+  /** The caller must compare the returned number with the chunk's index. It may free the content. */
   openChunk(record: Buffer): { readonly number: number; readonly content: Buffer } | null {
     return this.#open(kinds.chunk, record, nothing);
   }
@@ -75,11 +77,16 @@ export class FileCipher {
     return this.#open(kinds.end, record.subarray(0, numberBytes + tagBytes), nothing)?.number ?? null;
   }
 
-  #seal(kind: number, number: number, content: Buffer, associated: Buffer): Buffer {
-    const nonce = nonceOf(kind, number);
-    const cipher = createCipheriv("aes-256-gcm", this.#key, nonce, { authTagLength: tagBytes }).setAAD(associated);
-    const written = nonce.subarray(-1 - numberBytes, -1);
-    return Buffer.concat([written, cipher.update(content), cipher.final(), cipher.getAuthTag()]);
+  #seal(kind: number, number: number, content: Buffer, associated: Buffer, into?: Buffer): Buffer {
+    const record = into?.subarray(0, content.length + chunkOverheadBytes) ?? Buffer.alloc(chunkOverheadBytes);
+    const cipher = createCipheriv("aes-256-gcm", this.#key, nonceOf(kind, number), { authTagLength: tagBytes });
+    const ciphertext = cipher.setAAD(associated).update(content);
+    cipher.final();
+    record.writeUIntBE(number, 0, numberBytes);
+    record.set(ciphertext, numberBytes);
+    record.set(cipher.getAuthTag(), numberBytes + content.length);
+    freeMemory(ciphertext);
+    return record;
   }
 
   #open(kind: number, record: Buffer, associated: Buffer): { number: number; content: Buffer } | null {

@@ -2,6 +2,8 @@
 
 import { randomBytes } from "node:crypto";
 import { basename } from "node:path";
+import { assert } from "../../base/assert.ts";
+import { freeMemory, returnMemory, takeMemory } from "../../base/chunk-memory.ts";
 import { UserError } from "../../base/errors.ts";
 import { flag, sentences, withFlags } from "../../base/flagged-text.ts";
 import { parseJson } from "../../base/json.ts";
@@ -27,6 +29,7 @@ export interface Encryption {
 }
 
 const recordBytes = chunkBytes + chunkOverheadBytes;
+const recordsAtOnce = 16;
 /** Space reserved for the label and the end record. */
 const frameBytes = 16 * 1024;
 
@@ -74,20 +77,37 @@ export function encryptedStore(inner: FileStore, encryption: Encryption): FileSt
 
 function encryptedDraft(draft: Draft, label: EncryptedLabel, cipher: FileCipher): Draft {
   const line = Buffer.from(`${JSON.stringify(label)}\n`);
-  const records = [line, cipher.sealLabel(line)];
-  let rest: Buffer = Buffer.alloc(0);
-  let chunks = 0;
+  const start = Buffer.concat([line, cipher.sealLabel(line)]);
+  const chunk = Buffer.allocUnsafeSlow(chunkBytes);
+  const records = Buffer.allocUnsafeSlow(recordsAtOnce * recordBytes);
   let contentBytes = 0;
+  let sealedBytes = 0;
+  let isBegun = false;
+  const seal = (content: Buffer): void => {
+    const number = Math.ceil(contentBytes / chunkBytes) - 1;
+    sealedBytes += cipher.sealChunk(number, content, records.subarray(sealedBytes)).length;
+  };
+  const flush = async (): Promise<void> => {
+    if (!isBegun) await draft.append(start);
+    isBegun = true;
+    if (sealedBytes > 0) await draft.append(records.subarray(0, sealedBytes));
+    sealedBytes = 0;
+  };
   return {
     async append(data) {
-      contentBytes += data.length;
-      for (rest = Buffer.concat([rest, data]); rest.length >= chunkBytes; rest = rest.subarray(chunkBytes))
-        records.push(cipher.sealChunk(chunks++, rest.subarray(0, chunkBytes)));
-      if (records.length > 0) await draft.append(Buffer.concat(records.splice(0)));
+      for (let done = 0; done < data.length;) {
+        const copied = data.copy(chunk, contentBytes % chunkBytes, done);
+        done += copied;
+        contentBytes += copied;
+        if (contentBytes % chunkBytes === 0) seal(chunk);
+        if (sealedBytes === records.length) await flush();
+      }
+      await flush();
     },
     async publish(verify) {
-      if (rest.length > 0) records.push(cipher.sealChunk(chunks++, rest));
-      await draft.append(Buffer.concat([...records.splice(0), cipher.sealEnd(contentBytes)]));
+      if (contentBytes % chunkBytes > 0) seal(chunk.subarray(0, contentBytes % chunkBytes));
+      await flush();
+      await draft.append(cipher.sealEnd(contentBytes));
       await draft.publish(verify);
     },
     close: () => draft.close(),
@@ -134,9 +154,14 @@ interface Content {
   readonly contentBytes: number;
 }
 
+interface Chunk {
+  readonly number: number;
+  readonly content: Buffer;
+}
+
 function decryptedFile(file: StoredFile, path: string, { cipher, start, contentBytes }: Content): StoredFile {
   // The next read often begins in this chunk. So no byte is fetched twice, and a store can read ahead.
-  let last: { readonly number: number; readonly content: Buffer } | null = null;
+  let last: Chunk | null = null;
   return {
     bytes: contentBytes,
     async read(position, length) {
@@ -144,8 +169,13 @@ function decryptedFile(file: StoredFile, path: string, { cipher, start, contentB
       if (until <= position) return Buffer.alloc(0);
       const first = Math.floor(position / chunkBytes);
       const behind = Math.ceil(until / chunkBytes);
-      const contents = last?.number === first ? [last.content] : [];
-      const from = first + contents.length;
+      const result = takeMemory(until - position);
+      const use = ({ number, content }: Chunk): number => {
+        const at = number * chunkBytes - position;
+        return content.copy(result, Math.max(0, at), Math.max(0, -at));
+      };
+      let done = last?.number === first ? use(last) : 0;
+      const from = done > 0 ? first + 1 : first;
       const wantedBytes = Math.min(behind * recordBytes, storedBytesOf(contentBytes)) - from * recordBytes;
       const records = from < behind ? await file.read(start + from * recordBytes, wantedBytes) : Buffer.alloc(0);
       for (let number = from; number < behind; number += 1) {
@@ -154,10 +184,13 @@ function decryptedFile(file: StoredFile, path: string, { cipher, start, contentB
         if (chunk === null) throw damaged(path, `a byte of chunk ${number} was changed`);
         if (chunk.number !== number)
           throw damaged(path, `its chunks were exchanged: chunk ${chunk.number} is in the place of chunk ${number}`);
-        contents.push(chunk.content);
+        done += use(chunk);
+        if (last !== null) freeMemory(last.content);
         last = chunk;
       }
-      return Buffer.concat(contents).subarray(position - first * chunkBytes, until - first * chunkBytes);
+      returnMemory(records);
+      assert(done === result.length, "authentic chunks have all the content that the end announces");
+      return result;
     },
     close: () => file.close(),
   };

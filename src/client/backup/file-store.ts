@@ -1,6 +1,7 @@
 /** Where archives and backups are kept: directories of this machine, or a bucket (`s3-store.ts`). */
 
 import { lstat, open, readdir, rm, stat } from "node:fs/promises";
+import { takeMemory } from "../../base/chunk-memory.ts";
 import { UserError } from "../../base/errors.ts";
 import type { Clock } from "../session/clock.ts";
 import { ignore, isError, recover } from "../../base/os/expected-errors.ts";
@@ -9,7 +10,7 @@ import { NewFile } from "./new-file.ts";
 
 export interface StoredFile {
   readonly bytes: number;
-  /** Returns less at the end of the file. */
+  /** Returns less at the end of the file. The caller may return the memory (`chunk-memory.ts`). */
   read(position: number, length: number): Promise<Buffer>;
   close(): Promise<void>;
 }
@@ -18,6 +19,7 @@ export interface StoredFile {
 export interface Draft {
   /** Number of bytes that the store has got. */
   readonly bytes: number;
+  /** Keeps no reference to `data` when it has resolved. */
   append(data: Buffer): Promise<void>;
   /** Makes the file durable under its name. `verify` reads it from the store; if that throws, it is no backup. */
   publish(verify: (path: string) => Promise<void>): Promise<void>;
@@ -168,7 +170,7 @@ async function openFile(path: string): Promise<StoredFile> {
   return {
     bytes: (await file.stat()).size,
     async read(position, length) {
-      const buffer = Buffer.allocUnsafe(length);
+      const buffer = takeMemory(length);
       let done = 0;
       while (done < length) {
         const { bytesRead } = await file.read(buffer, done, length - done, position + done);

@@ -84,10 +84,10 @@ function chunkMapping(saved: Volume, savedMib: number, wanted: Volume): (chunkIn
 
 /** Sends each piece to its place in the new layout, where the last one of a file may have to be longer. */
 function relocated(send: SendPiece, chunkIndexOf: (chunkIndex: number) => number | null): SendPiece {
-  return async (chunkIndex, sha256, data) => {
+  return async (chunkIndex, sha256, data, packing) => {
     const to = chunkIndexOf(chunkIndex);
     if (to === null) return;
-    if (data.length === pieceBytes) return send(to, sha256, data);
+    if (packing !== undefined || data.length === pieceBytes) return send(to, sha256, data, packing);
     const padded = Buffer.concat([data], pieceBytes);
     await send(to, sha256Of(padded), padded);
   };

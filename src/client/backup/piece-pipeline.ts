@@ -5,6 +5,7 @@
 
 import { SerialQueue } from "../../base/serial-queue.ts";
 import { reportedElsewhere } from "../../base/os/expected-errors.ts";
+import { type Clock, realClock } from "../session/clock.ts";
 
 /** Node.js has four threads for such work. The further pieces bridge the waits for disk and network. */
 const piecesAtOnce = 8;
@@ -41,5 +42,27 @@ export class PiecePipeline {
   async cancel(): Promise<void> {
     this.#failure ??= { error: new Error("the work was cancelled") };
     await Promise.all(this.#open.splice(0));
+  }
+}
+
+const sendsAtOnce = 4;
+/** Each request has a time limit, which a slow link would exceed with several. So it gets one piece at a time. */
+const slowSendMs = 1_000;
+
+/** Sends several pieces to a worker at a time, so that both sides work at once. */
+export class PieceSends extends PiecePipeline {
+  readonly #clock: Pick<Clock, "now">;
+  #isSlow = true;
+
+  constructor(clock: Pick<Clock, "now"> = realClock) {
+    super(sendsAtOnce);
+    this.#clock = clock;
+  }
+
+  /** Resolves when there is room for another piece. */
+  async send(sendOne: () => Promise<void>): Promise<void> {
+    const startMs = this.#clock.now();
+    await this.add(sendOne(), () => void (this.#isSlow = this.#clock.now() - startMs > slowSendMs));
+    if (this.#isSlow) await this.drain();
   }
 }

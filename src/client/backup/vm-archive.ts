@@ -1,9 +1,8 @@
-/** Reads archives of VMs. Everything that it returns has been verified. */
+/** Reads archives of VMs. All content that it returns has been verified. */
 
 import { readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { promisify } from "node:util";
-import { inflateRaw } from "node:zlib";
+import { freeMemory, returnMemory } from "../../base/chunk-memory.ts";
 import { UserError } from "../../base/errors.ts";
 import { parseJson } from "../../base/json.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
@@ -11,10 +10,12 @@ import { shareDone, type ProgressReport } from "../session/progress.ts";
 import { newestFirst } from "../../core/retention/backup-order.ts";
 import type { Chain } from "../../core/retention/weekly-work.ts";
 import type { BackupKey } from "../../base/os/backup-key.ts";
-import { fallBack, recover } from "../../base/os/expected-errors.ts";
+import { recover } from "../../base/os/expected-errors.ts";
+import { type Packing, unpack } from "../../base/os/packed-pieces.ts";
 import {
   type ArchivedFile,
   type ArchiveHead,
+  compressionOf,
   type Entry,
   firstEntries,
   hashBytes,
@@ -29,15 +30,20 @@ import { PiecePipeline } from "./piece-pipeline.ts";
 import { PieceTable } from "./piece-table.ts";
 import { type FileHead, headOf, positionIn } from "./schedule-folder.ts";
 
-const inflate = promisify(inflateRaw);
-/** A buffer larger than one piece lets zlib finish in one trip to the thread pool. */
-const unpacking = { maxOutputLength: pieceBytes, chunkSize: pieceBytes + 1 };
 const endLimitBytes = 256;
 /** Maximum number of archives that build on one another. */
 const longestChain = 1_000;
 
 /** Suffix of the file names that `vm backup` chooses in a directory. */
 export const archiveEnding = ".vmbackup";
+
+/** A piece as a file has it. Its hash has not been checked. */
+export interface StoredPiece {
+  readonly packing: Packing;
+  readonly data: Buffer;
+  /** Unpacks and verifies it. */
+  readonly content: () => Promise<Buffer>;
+}
 
 export class VmArchive {
   readonly path: string;
@@ -102,9 +108,14 @@ export class VmArchive {
 
   /** Returns a piece of a file; null if it contains only zeros. */
   async read(part: ArchivedFile["part"], chunkIndex: number): Promise<Buffer | null> {
+    return (await this.readStored(part, chunkIndex))?.content() ?? null;
+  }
+
+  /** Returns a piece of a file as it is stored; null if it contains only zeros. */
+  async readStored(part: ArchivedFile["part"], chunkIndex: number): Promise<StoredPiece | null> {
     const entry = this.#entryOf(part, chunkIndex);
     if (entry === null) throw damaged(this.path, `it has no MiB ${chunkIndex} of the ${part}`);
-    return isHole(entry.sha256) ? null : this.#content(part, chunkIndex, entry.sha256);
+    return isHole(entry.sha256) ? null : this.#stored(part, chunkIndex, entry.sha256);
   }
 
   /** Reads and verifies all pieces that are in this file itself; `withBases`: also those that it needs of others. */
@@ -114,21 +125,17 @@ export class VmArchive {
       for (const chunkIndex of this.dataChunks(file.part)) {
         progress.show(`verifying the ${file.part}`, shareDone(chunkIndex * pieceBytes, file.bytes));
         if (withBases || (this.#entryOf(file.part, chunkIndex)?.length ?? 0) > 0)
-          await pipeline.add(this.read(file.part, chunkIndex));
+          await pipeline.add(this.#check(file.part, chunkIndex));
       }
     await pipeline.drain();
   }
 
-  /** Calls `use` with each of these pieces that contains data, in this order. It reads the next ones meanwhile. */
-  async readEach(
-    part: ArchivedFile["part"],
-    chunkIndexes: Iterable<number>,
-    use: (chunkIndex: number, data: Buffer) => Promise<void> | void,
-  ): Promise<void> {
-    const pipeline = new PiecePipeline();
-    for (const chunkIndex of chunkIndexes)
-      await pipeline.add(this.read(part, chunkIndex), (data) => (data === null ? undefined : use(chunkIndex, data)));
-    await pipeline.drain();
+  async #check(part: ArchivedFile["part"], chunkIndex: number): Promise<void> {
+    const piece = await this.readStored(part, chunkIndex);
+    if (piece === null) return;
+    const content = await piece.content();
+    if (piece.packing !== "none") freeMemory(content);
+    returnMemory(piece.data);
   }
 
   /** Returns the entries of a file in the table; none if the archive lacks it. */
@@ -143,18 +150,23 @@ export class VmArchive {
     return chunkIndex < pieces ? this.#table.get(start + chunkIndex) : null;
   }
 
-  async #content(part: ArchivedFile["part"], chunkIndex: number, sha256: Buffer): Promise<Buffer> {
+  async #stored(part: ArchivedFile["part"], chunkIndex: number, sha256: Buffer): Promise<StoredPiece> {
     const entry = this.#entryOf(part, chunkIndex);
     const wrong = (): UserError => damaged(this.path, `its content is wrong at MiB ${chunkIndex} of the ${part}`);
     if (entry === null || !entry.sha256.equals(sha256)) throw wrong();
     if (entry.length === 0) {
       if (this.#base === null) throw wrong();
-      return this.#base.#content(part, chunkIndex, sha256);
+      return this.#base.#stored(part, chunkIndex, sha256);
     }
-    const stored = await this.#reads.run(() => this.#file.read(entry.offset, entry.length));
-    const content = entry.isCompressed ? await inflate(stored, unpacking).catch(fallBack(Buffer.alloc(0))) : stored;
-    if (sha256Of(content).equals(sha256)) return content;
-    throw wrong();
+    if (entry.length > pieceBytes) throw wrong();
+    const data = await this.#reads.run(() => this.#file.read(entry.offset, entry.length));
+    const packing = entry.isCompressed ? compressionOf(this.head) : "none";
+    const content = async (): Promise<Buffer> => {
+      const unpacked = await unpack(packing, data);
+      if (sha256Of(unpacked).equals(sha256)) return unpacked;
+      throw wrong();
+    };
+    return { packing, data, content };
   }
 }
 
@@ -232,7 +244,7 @@ async function readHead(
       next: "See `blixard cluster restore`.",
     });
   if (head?.blixard !== "vm") throw damaged(path, "it is not an archive of a VM");
-  if (![1, 2].includes(head.format))
+  if (![1, 2, 3].includes(head.format))
     throw damaged(path, `it has format ${String(head.format)}, which this version does not support`);
   return { head, bytes };
 }

@@ -83,6 +83,8 @@ interface Source {
 
 /** No schedule can have this name. */
 const manualSeries = "_manual";
+/** A section of this length is worth a connection of its own. */
+const longSectionPieces = 16;
 
 export async function backUpVm(
   daemon: DaemonSession,
@@ -176,7 +178,7 @@ class VmReader {
     const base = this.#base;
     const head: ArchiveHead = {
       blixard: "vm",
-      format: this.#view.isSparse ? 2 : 1,
+      format: formatOf(this.#view),
       id: this.#view.id,
       takenMs,
       uuid,
@@ -215,8 +217,9 @@ class VmReader {
 
   async *#ask(section: SectionRequest): AsyncGenerator<VolumePiece> {
     const { id, nodeId } = this.#view;
+    const isLong = (section.sparse?.until ?? 0) - section.first >= longSectionPieces;
     const pieces = this.#daemon.stream((client, options) =>
-      client.vm.readHeldDisk({ id, nodeId, ...section }, options),
+      (isLong ? client.readSection : client.vm.readHeldDisk)({ id, nodeId, ...section }, options),
     );
     for await (const piece of pieces) yield pieceOf(piece);
   }
@@ -302,6 +305,12 @@ class VmReader {
   #nameOf(): string {
     return (JSON.parse(this.#view.spec) as VmSpec).name;
   }
+}
+
+/** Returns the newest format that each node of the cluster can restore. */
+function formatOf({ takesZstd, isSparse }: HeldDisk): ArchiveHead["format"] {
+  if (takesZstd) return 3;
+  return isSparse ? 2 : 1;
 }
 
 function blobOf(image: ArchivedImage | null, part: ArchivedFile["part"]) {

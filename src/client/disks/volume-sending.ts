@@ -1,6 +1,7 @@
 /** Creates a VM together with the content of its volume, which the command sends. */
 
 import { UserError } from "../../base/errors.ts";
+import type { Packing } from "../../base/os/packed-pieces.ts";
 import type { Nic, VmSpec } from "../../core/state-machine/model/records.ts";
 import type { HeldDisk, ReceiveDiskRequest, VmResponse } from "../../transport/messages.generated.ts";
 import type { DaemonSession } from "../session/daemon-session.ts";
@@ -26,8 +27,11 @@ export interface NewVm {
   readonly onCopied?: (bytes: number) => void;
 }
 
-/** Sends a piece of the volume that contains data. */
-export type SendPiece = (chunkIndex: number, sha256: Buffer, data: Buffer) => Promise<void>;
+/**
+ * Sends a piece of the volume that contains data. With `packing`, `data` is as an archive stores it, and this throws
+ * `BACKUP_DAMAGED` if the worker has not got the content from it.
+ */
+export type SendPiece = (chunkIndex: number, sha256: Buffer, data: Buffer, packing?: Packing) => Promise<void>;
 
 /** `sendVolume` sends all pieces that contain data. If it fails, the worker deletes what it has received. */
 export function createVmWithVolume(
@@ -62,15 +66,16 @@ export async function withSentVolume<T>(
   onCopied?: NewVm["onCopied"],
 ): Promise<T> {
   for await (const incoming of daemon.stream((worker, options) => worker.vm.receiveDisk(request, options))) {
-    const { uuid, nodeId, shared, copied } = incoming;
+    const { uuid, nodeId, shared, copied, unpacks } = incoming;
     if (uuid === "") {
       onCopied?.(copied);
       continue;
     }
     let chunks = 0;
-    const send: SendPiece = async (chunkIndex, sha256, data) => {
+    const send: SendPiece = async (chunkIndex, sha256, data, packing) => {
+      if (packing !== undefined && !unpacks) throw new UserError("BACKUP_DAMAGED", "the worker unpacks no pieces");
       await daemon.read((worker, options) =>
-        worker.vm.writeDisk({ uuid, nodeId, place: chunkIndex, sha256, data }, options),
+        worker.sendChunk({ uuid, nodeId, place: chunkIndex, sha256, data, packing }, options),
       );
       chunks += 1;
     };

@@ -4,6 +4,8 @@ import { existsSync, statSync } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 
+import { returnMemory, takeMemory } from "../../base/chunk-memory.ts";
+import { PieceSends } from "../backup/piece-pipeline.ts";
 import { UserError } from "../../base/errors.ts";
 import { either, flag, withFlags } from "../../base/flagged-text.ts";
 import { holesOfFile } from "../../base/os/holes.ts";
@@ -310,17 +312,22 @@ export async function sendForeign(
       const { size: bytes } = await stat(path);
       const file = await open(path, "r");
       const holes = holesOfFile(() => file);
+      const sends = new PieceSends();
       try {
         for (let chunkIndex = 0; chunkIndex * pieceBytes < bytes; chunkIndex += 1) {
           progress.show(`sending ${basename(path)}`, shareDone(chunkIndex * pieceBytes, bytes));
           limit.throwIfAborted();
           if (await holes.cover(chunkIndex * pieceBytes, pieceBytes)) continue;
-          // Behind the end of the file, the piece has zeros.
-          const data = Buffer.alloc(pieceBytes);
+          const data = takeMemory(pieceBytes);
           await readWhole(file, data, chunkIndex * pieceBytes);
-          if (!data.equals(zeros)) await send(first + chunkIndex, sha256Of(data), data);
+          await sends.send(async () => {
+            if (!data.equals(zeros)) await send(first + chunkIndex, sha256Of(data), data);
+            returnMemory(data);
+          });
         }
+        await sends.drain();
       } finally {
+        await sends.cancel();
         await file.close();
       }
     }
@@ -330,10 +337,11 @@ export async function sendForeign(
 
 const zeros = Buffer.alloc(pieceBytes);
 
+/** Behind the end of the file, `data` gets zeros. */
 async function readWhole(file: Awaited<ReturnType<typeof open>>, data: Buffer, position: number): Promise<void> {
   for (let done = 0; done < data.length;) {
     const { bytesRead } = await file.read(data, done, data.length - done, position + done);
-    if (bytesRead === 0) return;
+    if (bytesRead === 0) return void data.fill(0, done);
     done += bytesRead;
   }
 }

@@ -9,7 +9,7 @@ import { realClock } from "./clock.ts";
 import { ReleaseCheck } from "./release-check.ts";
 import { type RequestKind, withRetries } from "./retry.ts";
 
-export type ServiceName = Exclude<keyof Connection, "address" | "connectTo" | "openDisk" | "close">;
+export type ServiceName = keyof typeof methodsByService;
 
 /** A method by the names that a `Connection` has for it. */
 export interface AnyCall {

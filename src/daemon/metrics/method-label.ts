@@ -33,6 +33,7 @@ const sharedLabels = {
 /** `name` has the form `Kv.Put`. The standard services of gRPC keep their names. */
 export function methodLabel(name: string): string {
   if (name === "Cluster.AcknowledgeViolation") return "Cluster.ReportViolation";
+  if (name === "Vm.WriteChunks") return "Vm.WriteDisk";
   const [service = "", call = ""] = name.split(".");
   if (ownLabels[service]?.split(/\s+/).includes(call) ?? true) return name;
   return Object.entries(sharedLabels).find(([, calls]) => calls.test(name))?.[0] ?? "maintenance";

@@ -3,11 +3,11 @@
 import { createHash } from "node:crypto";
 import { stat } from "node:fs/promises";
 
-import { chunkBytes, ChunkReader, nextDataIn } from "../disks/volumes/chunk-reader.ts";
+import { chunkBytes, ChunkReader, nextDataIn, isZero } from "../disks/volumes/chunk-reader.ts";
 import { damaged } from "../images/image-store.ts";
 import type { CopyOptions } from "../disks/snapshots/volume-snapshots.ts";
 import type { ImageDisk } from "../disks/volumes/volume-store.ts";
-import { type ChunkSource, isZero, readChunk } from "../disks/volumes/volume-transfer.ts";
+import { type ChunkSource, readChunk } from "../disks/volumes/volume-transfer.ts";
 import type { ChunkSet } from "./chunk-set.ts";
 import type { Segment } from "./content-plan.ts";
 import type { ImageWriter } from "./image-writer.ts";

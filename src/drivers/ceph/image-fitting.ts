@@ -11,10 +11,9 @@ import {
   type Volume,
 } from "../../core/state-machine/model/disks/volume-layout.ts";
 import type { BlockDevice } from "../disks/volumes/block-device.ts";
-import { chunkBytes } from "../disks/volumes/chunk-reader.ts";
+import { chunkBytes, isZero } from "../disks/volumes/chunk-reader.ts";
 import { findUnusedVariables, prepareVariables } from "../disks/volumes/uefi-variables.ts";
 import { fitVolume } from "../disks/volumes/volume-fitting.ts";
-import { isZero } from "../disks/volumes/volume-transfer.ts";
 import type { ChunkSet } from "./chunk-set.ts";
 import { clearSegments } from "./content-copy.ts";
 import { ImageReader } from "./image-reader.ts";

@@ -2,7 +2,7 @@
 
 import { UserError } from "../../base/errors.ts";
 import { SerialQueue } from "../../base/serial-queue.ts";
-import { chunkBytes } from "../disks/volumes/chunk-reader.ts";
+import { chunkBytes, isZero } from "../disks/volumes/chunk-reader.ts";
 import {
   type DiskChunk,
   type NewVolume,
@@ -10,7 +10,7 @@ import {
   requireIntactChunk,
 } from "../disks/volumes/incoming-volume.ts";
 import type { ArrivedVolume, VolumeDraft } from "../disks/volumes/volume-store.ts";
-import { askSize, confirmSize, isZero, SectionFetcher } from "../disks/volumes/volume-transfer.ts";
+import { askSize, confirmSize, SectionFetcher } from "../disks/volumes/volume-transfer.ts";
 import { copySegments } from "./content-copy.ts";
 import { plainSegments } from "./content-plan.ts";
 import type { ImageWork } from "./image-replacement.ts";

@@ -56,6 +56,8 @@ export interface LentBuffer {
 export interface OpenOptions {
   readonly host: string;
   readonly port: number;
+  /** Path of a Unix socket that is used instead. Its directory proves who listens on it. */
+  readonly socket?: string | undefined;
   readonly lent?: LentBuffer | undefined;
   /** The node that must answer. Default: any node of the cluster. */
   readonly node?: NodeId | undefined;
@@ -69,7 +71,9 @@ export interface OpenOptions {
  */
 export function openSocket(security: Security, options: OpenOptions): Socket {
   const { host, port, lent } = options;
-  const target = { host, port, ...(lent === undefined ? {} : { onread: onread(lent) }) };
+  const reading = lent && { onread: onread(lent) };
+  if (options.socket !== undefined) return connect({ path: options.socket, ...reading });
+  const target = { host, port, ...reading };
   const keys = keysFor(security, options.node);
   if (security.kind === "insecure" || keys === null) {
     options.identified?.(local);

@@ -10,6 +10,7 @@
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { status } from "@grpc/grpc-js";
+import { freeMemory } from "../../base/chunk-memory.ts";
 import { UserError } from "../../base/errors.ts";
 import { type Caller, readClient, withSource } from "../access/caller.ts";
 import { maxMessageBytes } from "../channel.ts";
@@ -57,6 +58,8 @@ export interface StreamService {
   readonly silenceS?: number;
   /** The client is a node, whose messages are accepted also when the requests of others use up the memory. */
   readonly isForPeers?: true;
+  /** The messages are chunks of a disk. They are copied into `chunk-memory.ts`, to which the service returns them. */
+  readonly hasChunks?: true;
 }
 
 export interface ConnectionParts {
@@ -125,6 +128,7 @@ export class Connection implements CallConnection, IncomingEvents {
   #lastServed = largestWindow;
   #unfinishedBytes = 0;
   #isOfPeer = false;
+  #beganWithChunks = false;
   #heard = true;
   #silent = 0;
   #ticksSincePing = 0;
@@ -155,6 +159,11 @@ export class Connection implements CallConnection, IncomingEvents {
   /** True if a login for which this connection has made calls has ended. */
   get hasRevokedSecret(): boolean {
     return this.#secrets?.isRevoked === true;
+  }
+
+  /** The only stream so far is one of chunks. Any other one may keep parts of what the socket has read. */
+  get isLent(): boolean {
+    return this.#beganWithChunks && this.#streams.last === 1;
   }
 
   get #mostCalls(): number {
@@ -377,7 +386,9 @@ export class Connection implements CallConnection, IncomingEvents {
     if (service === undefined) return undefined;
     this.#mostSilent = Math.min(this.#mostSilent, service.silenceS ?? silentTicks);
     this.#isOfPeer ||= service.isForPeers === true;
-    const call = new StreamCall(stream, request.deadline, this, unpackerOf(request.encoding));
+    const { hasChunks = false } = service;
+    this.#beganWithChunks ||= hasChunks && stream === 1;
+    const call = new StreamCall(stream, request.deadline, this, unpackerOf(request.encoding), hasChunks);
     this.#calls.set(stream, call);
     service.serve(call);
     return call;
@@ -431,6 +442,7 @@ export class Connection implements CallConnection, IncomingEvents {
       return void (this.#page ??= this.#openPage()).push(chunk);
     try {
       this.#frames.read(chunk);
+      if (this.isLent && chunk.length === chunk.buffer.byteLength) freeMemory(chunk);
     } catch (error) {
       if (!(error instanceof Http2Error)) this.#parts.report(error);
       if (this.#isGreeted) this.#goAway(error instanceof Http2Error ? error.code : errorCode.internal);

@@ -37,6 +37,10 @@ export interface Dial {
   readonly security: Security;
   /** The node that must answer. Default: any node of the cluster. */
   readonly node?: NodeId | undefined;
+  /** Path of a Unix socket that is used instead of the address, without TLS. */
+  readonly socket?: string | undefined;
+  /** The metadata of the call. */
+  readonly metadata?: Metadata;
   /** Path of the gRPC method. */
   readonly path: string;
   /**
@@ -60,6 +64,7 @@ export class DialledStream implements MessageStream, IncomingEvents {
   readonly remote: string;
   /** The identity of the other side is known before its first message. */
   caller: Caller = stranger;
+  readonly isLent: boolean;
   readonly #socket: Socket;
   readonly #writer: FrameWriter;
   readonly #frames: IncomingFrames;
@@ -78,7 +83,9 @@ export class DialledStream implements MessageStream, IncomingEvents {
   #closed = false;
   #over = false;
 
-  constructor({ address, security, node, path, silenceMs, window = aheadBytes, readBytes }: Dial) {
+  constructor(dial: Dial) {
+    const { address, security, node, socket, metadata, path, silenceMs, window = aheadBytes, readBytes } = dial;
+    this.isLent = readBytes !== undefined;
     this.remote = formatAddress(address);
     const frameBytes = readBytes === undefined ? largestPayload : largestSent;
     this.#frames = new IncomingFrames(this, "server", frameBytes);
@@ -87,7 +94,7 @@ export class DialledStream implements MessageStream, IncomingEvents {
         ? undefined
         : { buffer: Buffer.allocUnsafeSlow(readBytes), receive: (chunk: Buffer) => this.#read(chunk) };
     const identified = (caller: Caller): void => void (this.caller = caller);
-    this.#socket = openSocket(security, { ...address, lent, node, identified });
+    this.#socket = openSocket(security, { ...address, socket, lent, node, identified });
     this.#writer = new FrameWriter(this.#socket, false, window);
     this.#sender = new MessageSender(stream, this.#writer);
     this.#inlet = new MessageInlet(
@@ -116,7 +123,8 @@ export class DialledStream implements MessageStream, IncomingEvents {
       ]),
     );
     this.#writer.write(numberFrame(frameType.windowUpdate, 0, window - firstWindow));
-    this.#writer.write(headerFrames(stream, 0, headerBlock(requestFields(path, this.remote))));
+    const own = Object.entries(metadata?.getMap() ?? {}).map(([name, value]) => ({ name, value: String(value) }));
+    this.#writer.write(headerFrames(stream, 0, headerBlock([...requestFields(path, this.remote), ...own])));
   }
 
   /** Whether the machine of the other side has accepted the connection. Its daemon need not have noticed that. */

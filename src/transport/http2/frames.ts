@@ -181,10 +181,17 @@ export class FrameReader {
   /** Buffer whose first `#bufferedBytes` bytes are an incomplete frame. */
   #rest: Buffer | undefined;
   #bufferedBytes = 0;
+  readonly #isLent: () => boolean;
+  /** The buffer of an earlier incomplete frame, which can be used again. */
+  #spare: Buffer | undefined;
 
-  /** `largest`: the largest payload that the other side may send in one frame. */
-  constructor(take: TakeFrame, largest = largestPayload) {
+  /**
+   * `largest`: the largest payload that the other side may send in one frame. `isLent` returns whether `take` has kept
+   * no part of any frame so far.
+   */
+  constructor(take: TakeFrame, largest = largestPayload, isLent = (): boolean => false) {
     this.#take = take;
+    this.#isLent = isLent;
     this.#largest = largest;
   }
 
@@ -198,10 +205,12 @@ export class FrameReader {
       this.#keep(chunk, at, end, wanted);
       at = end;
       if (this.#bufferedBytes < headBytes || this.#bufferedBytes < this.#frameEnd(this.#rest, 0)) continue;
-      const frame = this.#rest.subarray(0, this.#bufferedBytes);
+      const rest = this.#rest;
+      const frame = rest.subarray(0, this.#bufferedBytes);
       this.#rest = undefined;
       this.#bufferedBytes = 0;
       this.#cut(frame, 0);
+      this.#spare = this.#isLent() ? rest : undefined;
     }
     if (at < chunk.length) this.#cut(chunk, at);
   }
@@ -228,6 +237,7 @@ export class FrameReader {
 
   /** Appends a part of `bytes` to the incomplete frame, of which `wanted` bytes are needed next. */
   #keep(bytes: Buffer, from: number, to: number, wanted: number): void {
+    this.#rest ??= this.#spare;
     if (this.#rest === undefined || this.#rest.length < wanted) {
       const grown = Buffer.allocUnsafe(wanted);
       this.#rest?.copy(grown, 0, 0, this.#bufferedBytes);

@@ -34,6 +34,8 @@ export interface PeerSettings {
  * Events of a connection. `frame` is the complete frame with its header. `last`: the other side has ended the stream.
  */
 export interface IncomingEvents {
+  /** The events have kept no part of any frame so far, so its memory can be used again. */
+  readonly isLent?: boolean;
   /** The client has sent the HTTP/2 preface; its first frame follows. */
   greeted?(): void;
   /**
@@ -99,7 +101,11 @@ export class IncomingFrames {
    */
   constructor(events: IncomingEvents, from: "client" | "server", largest?: number) {
     this.#events = events;
-    this.#frames = new FrameReader((...frame) => this.#receiveFrame(...frame), largest);
+    this.#frames = new FrameReader(
+      (...frame) => this.#receiveFrame(...frame),
+      largest,
+      () => events.isLent === true,
+    );
     this.#prefaceLeft = from === "client" ? preface.length : 0;
   }
 

@@ -1,7 +1,7 @@
 /** Assembles the gRPC messages of a call from the DATA frames in which they arrive. */
 
 import { status } from "@grpc/grpc-js";
-import { keepMemory, takeMemory } from "../../base/chunk-memory.ts";
+import { keepMemory, returnMemory, takeMemory } from "../../base/chunk-memory.ts";
 import { maxMessageBytes } from "../channel.ts";
 import type { Refusal } from "./message-stream.ts";
 
@@ -77,6 +77,7 @@ export class MessageReader {
       const bytes = Math.max(bufferedBytes, Math.min(announced, bufferedBytes * mostAhead));
       const grown = this.#isLent ? takeMemory(bytes) : Buffer.allocUnsafe(bytes);
       this.#kept.copy(grown, 0, 0, this.bufferedBytes);
+      if (this.#isLent) returnMemory(this.#kept);
       this.#kept = grown;
     }
     this.#kept.set(piece, this.bufferedBytes);

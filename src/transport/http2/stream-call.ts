@@ -22,15 +22,16 @@ export class StreamCall implements ServedCall, MessageStream {
   ended = false;
   #over = false;
 
-  /** `unpack`: given if the client may compress its messages. */
-  constructor(stream: number, deadline: number, connection: CallConnection, unpack?: Unpack) {
+  /** `unpack`: given if the client may compress its messages. `isLent`: see `MessageReader`. */
+  constructor(stream: number, deadline: number, connection: CallConnection, unpack?: Unpack, isLent = false) {
     this.stream = stream;
     this.deadline = deadline;
     this.#connection = connection;
     this.#sender = new MessageSender(stream, connection.writer);
-    this.#inlet = new MessageInlet(stream, connection.writer, aheadBytes, (message) => {
+    const deliver = (message: Buffer): void => {
       if (!this.#over) this.#events?.message(message);
-    });
+    };
+    this.#inlet = new MessageInlet(stream, connection.writer, aheadBytes, deliver, isLent);
     if (unpack !== undefined) this.#inlet.acceptCompressed(unpack, (reason) => this.refuse(reason));
     connection.writer.write(numberFrame(frameType.windowUpdate, stream, aheadBytes - firstWindow));
   }

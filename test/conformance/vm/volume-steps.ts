@@ -7,7 +7,8 @@ import { disksOf, type Volume } from "../../../src/core/state-machine/model/disk
 import type { PointInTimeView } from "../../../src/drivers/disks/snapshots/point-in-time-view.ts";
 import type { DiskChunk } from "../../../src/drivers/disks/volumes/incoming-volume.ts";
 import type { Rollback, VolumeStore } from "../../../src/drivers/disks/volumes/volume-store.ts";
-import { hashOf, isZero } from "../../../src/drivers/disks/volumes/volume-transfer.ts";
+import { isZero } from "../../../src/drivers/disks/volumes/chunk-reader.ts";
+import { hashOf } from "../../../src/drivers/disks/volumes/volume-transfer.ts";
 
 export const mebibyte = 1024 * 1024;
 export const quietly = { onBytes: (): void => undefined };

@@ -195,6 +195,7 @@ export const calls: Readonly<Record<string, CallRow>> = {
   "Vm.Type": { may: `node ${operators}` },
   "Vm.Usage": { may: `node ${users}` },
   "Vm.Vnc": { may: `node ${operators}` },
+  "Vm.WriteChunks": { may: `node ${operators}` },
   "Vm.WriteDisk": { may: `node ${operators}` },
   "Worker.AddPool": { may: `node ${admins}` },
   "Worker.ConfirmPool": { may: admins },

@@ -371,7 +371,8 @@ async function poolCalls({ row, name, node, client: { worker } }: Round): Promis
   await row("Worker.TryCeph", () => refused(worker.tryCeph({ name, ceph: {} }), "INVALID_ARGUMENT"));
 }
 
-async function archiveCalls({ row, name, client: { vm } }: Round): Promise<void> {
+async function archiveCalls({ row, name, client }: Round): Promise<void> {
+  const { vm } = client;
   const held = await row("Vm.HoldDisk", () => opened(vm.holdDisk({ name })));
   const { id, nodeId, bytes } = held.first;
   await row("Vm.ReadHeldDisk", () => all(vm.readHeldDisk({ id, nodeId, hashes: Buffer.alloc(32) })));
@@ -382,6 +383,7 @@ async function archiveCalls({ row, name, client: { vm } }: Round): Promise<void>
   const { uuid } = incoming.first;
   const data = randomBytes(mib);
   await row("Vm.WriteDisk", () => vm.writeDisk({ uuid, nodeId, place: 0, sha256: sha256(data), data }));
+  await row("Vm.WriteChunks", () => client.sendChunk({ uuid, nodeId, place: 0, sha256: sha256(data), data }));
   await row("Vm.CreateWithDisk", () => vm.createWithDisk({ ...newId(), spec, uuid, nodeId, bytes, chunks: 1 }));
   await incoming.close();
   const saved = { name: copy, spec, savedUuid: uuid };

@@ -6,7 +6,8 @@
 import { UserError } from "../../../base/errors.ts";
 import type { VerifyProgress, VerifyResult } from "../check.ts";
 import { type ModelSource, readModel } from "../model-source.ts";
-import { runTask, startThread } from "../thread-task.ts";
+import { runTask } from "../../../base/os/thread-task.ts";
+import { startThread } from "../start-thread.ts";
 import { type RunVerdict, summed } from "../sum.ts";
 import type { Verdict } from "../verdict.ts";
 import type { ForeignCheckOptions } from "./run-steps.ts";

@@ -6,7 +6,7 @@ import { refuseUnknownNames } from "../required-invariants.ts";
 import { TraceFault } from "../../../trace/fault.ts";
 import { nothingExamined } from "../sum.ts";
 import { faultOf } from "./foreign-finding.ts";
-import { serveTasks } from "../thread-task.ts";
+import { serveTasks } from "../../../base/os/thread-task.ts";
 import type { Verdict } from "../verdict.ts";
 import { checkForeignRun } from "./foreign-check.ts";
 import { constantsIn } from "./line-reader.ts";

@@ -1,5 +1,6 @@
 import type { ModelBegun, ModelProgress, ModelReport, ModelRunOptions } from "./model-run.ts";
-import { runTask, startThread } from "../thread-task.ts";
+import { runTask } from "../../../base/os/thread-task.ts";
+import { startThread } from "../start-thread.ts";
 
 export type ModelTask = Omit<ModelRunOptions, "onProgress" | "onBegin" | "print">;
 

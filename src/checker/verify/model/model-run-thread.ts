@@ -1,6 +1,6 @@
 /** Thread that explores a model for `model-apart.ts`. */
 
-import { serveTasks } from "../thread-task.ts";
+import { serveTasks } from "../../../base/os/thread-task.ts";
 import type { ModelNote, ModelTask } from "./model-apart.ts";
 import { runModel } from "./model-run.ts";
 

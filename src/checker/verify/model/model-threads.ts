@@ -2,7 +2,7 @@ import type { Worker } from "node:worker_threads";
 import type { ShownViolation } from "../../tla/search/counterexample.ts";
 import { memoryForStates, capacityOf } from "../../tla/search/shared-states.ts";
 import type { ModelSource } from "../model-source.ts";
-import { startThread } from "../thread-task.ts";
+import { startThread } from "../start-thread.ts";
 import type { ThreadOrder, ThreadReport } from "./model-thread.ts";
 import type { ModelProgress } from "../../tla/search/search.ts";
 

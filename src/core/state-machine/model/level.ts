@@ -443,6 +443,9 @@ export const checkChoiceLevel = 10;
 /** From this level on, the state has the files that schedules have kept (`backup-catalogue.ts`), and failed tests. */
 export const catalogueLevel = 10;
 
+/** From this level on, every node can restore an archive of format 3, whose pieces are packed with zstd. */
+export const zstdLevel = 10;
+
 /** From this level on, a restored VM names the VMs from whose backups it descends. */
 export const ancestryLevel = 10;
 

@@ -11,7 +11,13 @@ import { poolRefusal, quotaRefusal } from "../../../core/state-machine/decisions
 import { shareOfNew } from "../../../core/state-machine/model/access/project-record.ts";
 import { planVm } from "../../../core/state-machine/decisions/placement/plan.ts";
 import type { VmCommand } from "../../../core/state-machine/model/commands.ts";
-import { levelOf, ancestryLevel, nicSlotLevel, pinChoiceLevel } from "../../../core/state-machine/model/level.ts";
+import {
+  levelOf,
+  ancestryLevel,
+  nicSlotLevel,
+  pinChoiceLevel,
+  zstdLevel,
+} from "../../../core/state-machine/model/level.ts";
 import { parseWorkload } from "../../../core/state-machine/model/names.ts";
 import type { NodeId, VmRecord, VmSpec } from "../../../core/state-machine/model/records.ts";
 import { copyKey } from "../../../core/state-machine/model/disks/volume-record.ts";
@@ -23,6 +29,7 @@ import type {
   VmResponse,
   VmRestoreRequest,
 } from "../../../transport/messages.generated.ts";
+import type { Connection } from "../../../transport/client.ts";
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { kindOf, titleOf } from "../../../base/workload-name.ts";
@@ -63,24 +70,29 @@ type ArchiveHandlers = Pick<
   | "replaceDisk"
 >;
 type ChangeVm = (asked: VmRestoreRequest, command: VmCommand, context: CallContext) => Promise<Init<VmResponse>>;
+/** The connections to the workers that expect disks through this node, by the UUIDs of these disks. */
+type ForwardedDisks = Map<string, Connection>;
 
 export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): ArchiveHandlers {
   const spare = new SpareSpace(parts);
+  const forwarded: ForwardedDisks = new Map();
   return {
     ...growthHandlers(parts),
     ...snapshotHandlers(parts, spare),
     async *holdDisk(request, context) {
-      for await (const view of openDiskView(parts, spare, request, context)) yield withOwner(parts, view);
+      for await (const view of openDiskView(parts, spare, request, context)) yield withClusterFacts(parts, view);
     },
     async *readHeldDisk(request, context) {
       requireCluster(parts);
       if (request.nodeId === parts.self) return yield* parts.pointInTimeViews.read(request);
       yield* forwardStream(parts, request.nodeId, context, (worker) => worker.vm.readHeldDisk(request));
     },
-    receiveDisk: (request, context) => receiveDisk(parts, spare, request, context),
+    receiveDisk: (request, context) => receiveDisk(parts, spare, forwarded, request, context),
     async writeDisk(chunk, context) {
       requireCluster(parts);
+      const open = forwarded.get(chunk.uuid);
       if (chunk.nodeId === parts.self) await parts.incomingVolumes.write(chunk);
+      else if (open !== undefined) await open.sendChunk(chunk, { timeoutMs: Math.ceil(timeoutOf(context)) });
       else await forwardCall(parts, chunk.nodeId, context, (worker) => worker.vm.writeDisk(chunk));
       return {};
     },
@@ -90,11 +102,13 @@ export function archiveHandlers(parts: VmServiceParts, changeVm: ChangeVm): Arch
   };
 }
 
-/** Adds the id of the project to the description of a point-in-time view on this worker. */
-function withOwner(parts: VmServiceParts, view: Init<HeldDisk>): Init<HeldDisk> {
+/** Adds the format of its archive and the id of its project to the description of a view on this worker. */
+function withClusterFacts(parts: VmServiceParts, view: Init<HeldDisk>): Init<HeldDisk> {
   if (view.nodeId !== parts.self || !view.spec) return view;
-  const projectId = projectIdOf(parts.groupMember.state, (JSON.parse(view.spec) as VmSpec).project);
-  return projectId === "" ? view : { ...view, projectId, clusterId: parts.clusterId() };
+  const { state } = parts.groupMember;
+  const projectId = projectIdOf(state, (JSON.parse(view.spec) as VmSpec).project);
+  const owner = projectId !== "" && { projectId, clusterId: parts.clusterId() };
+  return { ...view, ...owner, takesZstd: levelOf(state) >= zstdLevel };
 }
 
 async function* openDiskView(
@@ -177,6 +191,7 @@ async function* openCopyView(
 async function* receiveDisk(
   parts: VmServiceParts,
   spare: SpareSpace,
+  forwarded: ForwardedDisks,
   request: ReceiveDiskRequest,
   context: CallContext,
 ): AsyncGenerator<Init<IncomingDisk>> {
@@ -198,7 +213,17 @@ async function* receiveDisk(
       release();
     }
   }
-  yield* forwardStream(parts, node, context, (worker) => worker.vm.receiveDisk({ ...request, node }));
+  yield* forwardStream(parts, node, context, async function* (worker) {
+    let uuid = "";
+    try {
+      for await (const disk of worker.vm.receiveDisk({ ...request, node })) {
+        if (disk.uuid !== "") forwarded.set((uuid = disk.uuid), worker);
+        yield disk;
+      }
+    } finally {
+      forwarded.delete(uuid);
+    }
+  });
 }
 
 /**

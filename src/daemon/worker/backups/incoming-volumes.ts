@@ -4,11 +4,13 @@
  */
 
 import { assert } from "../../../base/assert.ts";
+import { freeMemory } from "../../../base/chunk-memory.ts";
 import { atNode, UserError } from "../../../base/errors.ts";
 import { fallBack, reportedElsewhere } from "../../../base/os/expected-errors.ts";
+import { packings, unpack } from "../../../base/os/packed-pieces.ts";
 import type { DiskChunk, IncomingDisk } from "../../../transport/messages.generated.ts";
 import type { Init } from "../../../transport/wire.ts";
-import type { NewVolume } from "../../../drivers/disks/volumes/incoming-volume.ts";
+import { DamagedChunk, type NewVolume } from "../../../drivers/disks/volumes/incoming-volume.ts";
 import type { ArrivedVolume, VolumeDraft } from "../../../drivers/disks/volumes/volume-store.ts";
 import { type DraftOptions, openDraft } from "./volume-drafts.ts";
 import { volumePieces } from "../transfers/volume-pieces.ts";
@@ -76,7 +78,7 @@ export class IncomingVolumes {
       if (copies) yield* reportUntil(opening, () => ({ copied }));
       const volume = await opening;
       this.#volumes.set(uuid, volume);
-      yield { uuid, nodeId, shared: volume.isFilled };
+      yield { uuid, nodeId, shared: volume.isFilled, unpacks: true };
       yield* heartbeat(signal);
     } finally {
       this.#volumes.delete(uuid);
@@ -119,7 +121,8 @@ export class IncomingVolumes {
 
   async write(chunk: DiskChunk): Promise<void> {
     try {
-      await this.#of(chunk.uuid).write(chunk);
+      const volume = this.#of(chunk.uuid);
+      await (chunk.packing === "" ? volume.write(chunk) : writeStored(volume, chunk));
     } catch (error) {
       throw atNode(this.#options.self, error);
     }
@@ -192,6 +195,25 @@ export class IncomingVolumes {
     throw new UserError("CONFLICT", "this worker does not expect the disk any more", {
       node: this.#options.self,
       next: "Run the command again.",
+    });
+  }
+}
+
+/** No length in a stored piece counts: `unpack` has its own limit, and the volume checks the length and the hash. */
+async function writeStored(volume: VolumeDraft, chunk: DiskChunk): Promise<void> {
+  const packing = packings.find((known) => known === chunk.packing);
+  if (packing === undefined)
+    throw new UserError("INVALID_ARGUMENT", "the packing of the chunk is not known", {
+      next: `Use one of ${packings.join(", ")}.`,
+    });
+  try {
+    const data = await unpack(packing, chunk.data);
+    await volume.write({ ...chunk, data });
+    if (packing !== "none") freeMemory(data);
+  } catch (error) {
+    if (!(error instanceof DamagedChunk)) throw error;
+    throw new UserError("BACKUP_DAMAGED", `the piece for MiB ${chunk.place} does not have the content of its hash`, {
+      next: "Verify the archive, and send the piece again.",
     });
   }
 }

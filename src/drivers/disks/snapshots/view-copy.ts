@@ -6,8 +6,8 @@
 import { open } from "node:fs/promises";
 
 import { writeAll } from "../../../base/os/write-all.ts";
-import { chunkBytes, nextDataIn } from "../volumes/chunk-reader.ts";
-import { isZero, readChunk } from "../volumes/volume-transfer.ts";
+import { chunkBytes, nextDataIn, isZero } from "../volumes/chunk-reader.ts";
+import { readChunk } from "../volumes/volume-transfer.ts";
 import type { PointInTimeView } from "./point-in-time-view.ts";
 import { changeFile, forDraft } from "../permits/destructive-calls.ts";
 

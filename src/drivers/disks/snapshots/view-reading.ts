@@ -1,9 +1,8 @@
 /** Limits what backups, snapshots and clones read of a point-in-time view. */
 
 import { gapsOf, type Volume } from "../../../core/state-machine/model/disks/volume-layout.ts";
-import { chunkBytes, lengthOf, zeros } from "../volumes/chunk-reader.ts";
+import { chunkBytes, lengthOf, zeros, isZero } from "../volumes/chunk-reader.ts";
 import type { PointInTimeView } from "./point-in-time-view.ts";
-import { isZero } from "../volumes/volume-transfer.ts";
 import { forDraft, punchRanges, removeFile } from "../permits/destructive-calls.ts";
 
 /** Reading this many chunks of zeros is faster than searching for holes. */

@@ -14,7 +14,7 @@ export const chunkBytes = 1024 * 1024;
 /** The content of a hole. Nobody writes to it. */
 export const zeros = Buffer.alloc(chunkBytes);
 /** Most bytes that are read at once. */
-const blockBytes = 4 * chunkBytes;
+export const blockBytes = 4 * chunkBytes;
 const wasmPageBytes = 64 * 1024;
 const blocks: Buffer[] = [];
 
@@ -24,10 +24,10 @@ interface WithMemory {
   };
 }
 
-/** Allocates a page-aligned buffer, which direct reads require. The memory of WebAssembly is page-aligned. */
-function newBlock(): Buffer {
+/** Allocates a page-aligned buffer, which direct I/O requires. The memory of WebAssembly is page-aligned. */
+export function alignedBuffer(bytes: number): Buffer {
   const { Memory } = (globalThis as unknown as WithMemory).WebAssembly;
-  return Buffer.from(new Memory({ initial: blockBytes / wasmPageBytes }).buffer, 0, blockBytes);
+  return Buffer.from(new Memory({ initial: bytes / wasmPageBytes }).buffer, 0, bytes);
 }
 
 /** Source of the chunks of a volume. */
@@ -36,6 +36,8 @@ export interface ChunkSource {
   read(chunkIndex: number, total: number): Promise<Buffer>;
   /** Returns the first chunk from `chunkIndex` on that may contain data, or Infinity. Absent if no holes are known. */
   readonly nextData?: (chunkIndex: number) => Promise<number>;
+  /** Only for a plain file: a path of the open file, which another thread can read. */
+  readonly openPath?: string;
 }
 
 /** All chunks before `until` that may contain data. */
@@ -59,7 +61,7 @@ export class ChunkReader implements ChunkSource {
     this.#path = path;
     this.#file = file;
     this.#isDirect = isDirect;
-    this.#block = blocks.pop() ?? newBlock();
+    this.#block = blocks.pop() ?? alignedBuffer(blockBytes);
   }
 
   /** `readBytes` are read at once: one to four chunks. */
@@ -71,6 +73,14 @@ export class ChunkReader implements ChunkSource {
   async close(): Promise<void> {
     await this.#file.close();
     blocks.push(this.#block);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  get openPath(): string {
+    return `/proc/self/fd/${this.#file.fd}`;
   }
 
   /** If the file is shorter than the volume, the rest is zeros. This never searches for holes. */
@@ -131,4 +141,8 @@ export async function listData(source: ChunkSource, first: number, until: number
 
 export function lengthOf(index: number, total: number): number {
   return Math.max(0, Math.min(chunkBytes, total - index * chunkBytes));
+}
+
+export function isZero(chunk: Uint8Array): boolean {
+  return chunk.buffer === zeros.buffer || Buffer.compare(chunk, zeros.subarray(0, chunk.length)) === 0;
 }

@@ -8,15 +8,15 @@
  * In a pool, the file has its final path from the beginning. Only the directory with the link to it is renamed.
  */
 
-import { type FileHandle, mkdir, readdir } from "node:fs/promises";
+import { mkdir, readdir } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 
 import { UserError } from "../../../base/errors.ts";
 import { fallBack, ignore, reportedElsewhere } from "../../../base/os/expected-errors.ts";
 import { withFile } from "../../../base/os/open-file.ts";
 import { syncDirectory } from "../../../base/os/own-directory.ts";
-import { writeAll } from "../../../base/os/write-all.ts";
 import { chunkBytes, lengthOf } from "./chunk-reader.ts";
+import { ChunkWriter } from "./chunk-writer.ts";
 import {
   freeAt,
   hashOf,
@@ -65,7 +65,7 @@ export interface NewVolume {
 export class IncomingVolume {
   readonly #dir: RunDir;
   readonly #draft: RunDir;
-  readonly #file: FileHandle;
+  readonly #file: ChunkWriter;
   /** Size of the volume. */
   readonly bytes: number;
   readonly #received = new Set<number>();
@@ -76,7 +76,7 @@ export class IncomingVolume {
 
   readonly #freeBytes: (directory: string) => Promise<number>;
 
-  private constructor(dir: RunDir, file: FileHandle, { bytes, freeBytes = freeAt }: NewVolume, isFilled: boolean) {
+  private constructor(dir: RunDir, file: ChunkWriter, { bytes, freeBytes = freeAt }: NewVolume, isFilled: boolean) {
     this.#dir = dir;
     this.#draft = draftOf(dir);
     this.#file = file;
@@ -98,7 +98,8 @@ export class IncomingVolume {
       const path = volumePath(draft);
       const isFilled = await fill(path, wanted, requireSpaceFor);
       if (!isFilled) await createSparse(path, bytes);
-      return new IncomingVolume(dir, await openToChange(forDraft(path), path, "r+"), wanted, isFilled);
+      const file = await ChunkWriter.open((flags) => openToChange(forDraft(path), path, flags));
+      return new IncomingVolume(dir, file, wanted, isFilled);
     } catch (error) {
       const explained = explain(error, draft);
       await removeDraft(draft);
@@ -114,7 +115,7 @@ export class IncomingVolume {
       if (this.#unsyncedBytes === 0)
         requireSpace(await this.#freeBytes(volumeDirectory(this.#draft)), Math.min(this.bytes, syncEveryBytes));
       if (this.#completion !== null) throw new UserError("WRONG_STATE", "the disk is complete, and takes no more data");
-      await writeAll(this.#file, data, place * chunkBytes);
+      await this.#file.write(data, place);
       this.#unsyncedBytes += data.length;
       if (this.#unsyncedBytes >= syncEveryBytes) await this.#sync();
     } catch (error) {
@@ -179,10 +180,13 @@ export class IncomingVolume {
   }
 }
 
+/** A chunk does not have its length or its hash. */
+export class DamagedChunk extends UserError {}
+
 /** `bytes` is the size of the volume. */
 export async function requireIntactChunk({ place, sha256, data }: DiskChunk, bytes: number): Promise<void> {
   if (data.length === 0 || data.length !== lengthOf(place, bytes) || !isEqual(sha256, await hashOf(data)))
-    throw new UserError("UNREACHABLE", `the disk arrived damaged at ${place} MiB`);
+    throw new DamagedChunk("UNREACHABLE", `the disk arrived damaged at ${place} MiB`);
 }
 
 export function requireAllChunks(received: number, sent: number): void {

@@ -7,7 +7,7 @@ import type { FileHandle } from "node:fs/promises";
 
 import { type Relocation, relocationsOf, type Volume } from "../../../core/state-machine/model/disks/volume-layout.ts";
 import { holesOfFile, isHoleOfFile } from "../../../base/os/holes.ts";
-import { isZero } from "./volume-transfer.ts";
+import { isZero } from "./chunk-reader.ts";
 
 const mebibyte = 2 ** 20;
 const sectorBytes = 512;

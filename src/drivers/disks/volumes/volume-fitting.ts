@@ -12,7 +12,7 @@ import {
 } from "../../../core/state-machine/model/disks/volume-layout.ts";
 import { withFile } from "../../../base/os/open-file.ts";
 import type { BlockDevice } from "./block-device.ts";
-import { isZero } from "./volume-transfer.ts";
+import { isZero } from "./chunk-reader.ts";
 
 const mebibyte = 1024 * 1024;
 /** Amount of data after which the file is synced. One sync at the end would delay those of the log. */

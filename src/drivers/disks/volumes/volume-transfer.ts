@@ -50,11 +50,13 @@ import {
   ChunkReader,
   type ChunkSource,
   type DataList,
+  isZero,
   lengthOf,
   listData,
   nextDataIn,
   zeros,
 } from "./chunk-reader.ts";
+import { hashesInThread } from "./file-hashes.ts";
 import { removeTemporary, forTemporary, openToChange, renameToFreeName } from "../permits/destructive-calls.ts";
 
 export type { ChunkSource, SectionRequest, VolumePiece };
@@ -131,22 +133,30 @@ export async function* sectionOf(
   yield endOf(request, { first: asked.first, until, hashes });
 }
 
-/** Hashes the first `most` chunks that either side has. While one is hashed, the next one is read. */
+/**
+ * Hashes the first `most` chunks that either side has. While one is hashed, the next one is read. A chunk that the
+ * caller has is mostly equal, so these are hashed first and all at once. One that is equal comes without its data.
+ */
 async function* hashedChunks(source: ChunkSource, size: number, asked: Section, most: number): AsyncGenerator<Chunk> {
   const listed = dataChunksOf(asked).toReversed();
   const end = Math.min(asked.until, Math.ceil(size / chunkBytes));
+  const within = dataChunksOf(asked).filter((chunkIndex) => chunkIndex < end);
+  const early = await hashesInThread(source, within.slice(0, most), size);
   let before: Promise<Chunk> | undefined;
   for (let next = asked.first, count = 0; count < most; count += 1) {
-    const found = await nextDataIn(source, next, end);
-    const own = found < end ? found : Infinity;
+    const withData = await nextDataIn(source, next, end);
+    const own = withData < end ? withData : Infinity;
     const chunkIndex = Math.min(own, listed.at(-1) ?? Infinity);
     if (chunkIndex === Infinity) break;
     if (chunkIndex === listed.at(-1)) listed.pop();
     next = chunkIndex + 1;
-    const read = chunkIndex === own ? await readChunk(source, chunkIndex, size) : zeros;
+    const found = early?.get(chunkIndex);
+    const isSame = found !== undefined && isEqual(found, asked.hashes.get(chunkIndex) ?? holeHash);
+    const read = chunkIndex === own && !isSame ? await readChunk(source, chunkIndex, size) : zeros;
     // What was read is valid until the next call.
     const data = isZero(read) ? noBytes : copyOf(read);
-    const chunk = hashOf(data).then((sha256): Chunk => ({ kind: "chunk", place: chunkIndex, sha256, data }));
+    const hashing = isSame ? Promise.resolve(found) : hashOf(data);
+    const chunk = hashing.then((sha256): Chunk => ({ kind: "chunk", place: chunkIndex, sha256, data }));
     if (before !== undefined) yield await before;
     before = chunk;
   }
@@ -447,6 +457,8 @@ async function hashChunks(
   chunkIndexes: readonly number[],
   total: number,
 ): Promise<Map<number, Uint8Array>> {
+  const found = await hashesInThread(source, chunkIndexes, total);
+  if (found !== null) return found;
   const hashes = new Map<number, Uint8Array>();
   for (const chunkIndex of chunkIndexes)
     setHash(hashes, chunkIndex, await hashOf(await source.read(chunkIndex, total)));
@@ -456,10 +468,6 @@ async function hashChunks(
 /** Returns the hash of a chunk. For a chunk of zeros it is zero, so that holes are neither stored nor sent. */
 export async function hashOf(chunk: Uint8Array): Promise<Uint8Array> {
   return isZero(chunk) ? new Uint8Array(hashBytes) : digest(chunk);
-}
-
-export function isZero(chunk: Uint8Array): boolean {
-  return chunk.buffer === zeros.buffer || Buffer.compare(chunk, zeros.subarray(0, chunk.length)) === 0;
 }
 
 /** Computes a hash in another thread, so that the daemon is not blocked. */

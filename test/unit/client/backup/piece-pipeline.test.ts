@@ -42,11 +42,10 @@ test.for([
   [10, 4],
   [2_000, 1],
 ] as const)("a link that takes %i ms for a piece gets %i at a time", async ([sendMs, wanted]) => {
-  const archive: Pick<VmArchive, "readEach" | "hashOf"> = {
+  const archive: Pick<VmArchive, "readStored" | "hashOf" | "fileOf"> = {
     hashOf: () => Buffer.alloc(32),
-    async readEach(_part, chunkIndexes, use) {
-      for (const chunkIndex of chunkIndexes) await use(chunkIndex, Buffer.alloc(1));
-    },
+    fileOf: (part) => ({ part, bytes: 20 * 2 ** 20 }),
+    readStored: async () => ({ packing: "none", data: Buffer.alloc(1), content: async () => Buffer.alloc(1) }),
   };
   const link = { nowMs: 0, open: 0, mostOpen: 0, arrived: 0 };
   const send = async (): Promise<void> => {

@@ -43,7 +43,7 @@ let isRunning = false;
 let startsDuringRead = false;
 let refusal: UserError | null = null;
 let created: VmRestoreRequest[] = [];
-/** The worker has a version that does not copy disks itself. */
+/** The worker has a version that neither copies disks nor unpacks pieces itself. */
 let isOlder = false;
 /** Number of pieces that the command has sent. */
 let sent = 0;
@@ -51,11 +51,15 @@ let sent = 0;
 let isElsewhere = false;
 /** The connection between the workers breaks at this request for a section. */
 let breaksAt = Number.POSITIVE_INFINITY;
-/** Releases before 0.4.0 wrote format 1, as the view of a replica still does. */
-let isSparse = true;
-async function* asSparseAs<View>(opened: AsyncIterable<View>): AsyncIterable<View> {
-  for await (const view of opened) yield { ...view, isSparse };
+/** The newest format of archives that the cluster can restore. */
+let format = 3;
+async function* withFormat<View>(opened: AsyncIterable<View>): AsyncIterable<View> {
+  for await (const view of opened) yield { ...view, isSparse: format >= 2, takesZstd: format >= 3 };
 }
+/** The chunks that the worker has got. */
+let chunks: { packing: string; bytes: number }[] = [];
+/** The link changes a byte in this many of the next chunks. */
+let damages = 0;
 /** Number of requests for sections. */
 let sections = 0;
 
@@ -77,7 +81,9 @@ beforeEach(async () => {
   refusal = null;
   created = [];
   isOlder = false;
-  isSparse = true;
+  format = 3;
+  chunks = [];
+  damages = 0;
   sections = 0;
   sent = 0;
   isElsewhere = false;
@@ -101,7 +107,7 @@ beforeEach(async () => {
       },
       holdDisk: ({ node, ...series }, { signal }) =>
         node === ""
-          ? asSparseAs(views.openView(vm, { user: "", signal }, series))
+          ? withFormat(views.openView(vm, { user: "", signal }, series))
           : views.openCopyView(vm, { user: "", signal }),
       readHeldDisk: (request) => {
         isRunning = startsDuringRead;
@@ -109,12 +115,15 @@ beforeEach(async () => {
         if ((breaksAt -= 1) < 0) throw new UserError("UNREACHABLE", "the source died");
         return views.read(request);
       },
-      receiveDisk: (request, { signal }) => {
+      async *receiveDisk(request, { signal }) {
         const copies = request.copies && !isOlder;
-        return incoming().receive({ ...request, copies, uuid: randomUUID() }, signal);
+        for await (const disk of incoming().receive({ ...request, copies, uuid: randomUUID() }, signal))
+          yield isOlder ? { ...disk, unpacks: false } : disk;
       },
       writeDisk: async (chunk) => {
         sent += 1;
+        chunks.push({ packing: chunk.packing, bytes: chunk.data.length });
+        if (damages-- > 0) chunk.data[20]! ^= 1;
         await incoming().write(chunk);
         return {};
       },
@@ -221,18 +230,62 @@ test("holes take no room in a backup, and the next one of the stopped VM reads n
   expect(sections).toBe(0);
 });
 
-test("an archive of format 2 builds on one in the format of former releases", async () => {
+const text = (word: string): Buffer => Buffer.alloc(mib, word);
+
+test("a chain has files of all three formats, and each is restored with the pieces as they are stored", async () => {
   const formatOf = (file: string): number => JSON.parse(readFileSync(file, "latin1").split("\n")[0]!).format;
-  const first = sampleBytes(mib);
-  const former = writeDisk(first, null, sampleBytes(mib), null, null);
-  isSparse = false;
-  const full = await backUp();
-  isSparse = true;
-  const content = writeDisk(first, null, null, null, sampleBytes(mib));
-  const { file, base } = await backUp("--incremental");
-  expect([formatOf(full.file), formatOf(file), base]).toEqual([1, 2, full.file]);
-  expect((await restored(full.file)).equals(former)).toBe(true);
+  const random = sampleBytes(mib);
+  const disks = [
+    [text("one"), random, text("gone"), null, null],
+    [text("one"), random, null, text("two"), null],
+    [text("one"), random, null, text("two"), text("three")],
+  ];
+  const chain = [];
+  for (const [at, pieces] of disks.entries()) {
+    format = at + 1;
+    chain.push({ content: writeDisk(...pieces), ...(await backUp("--incremental")) });
+  }
+  expect(chain.map(({ file }) => formatOf(file))).toEqual([1, 2, 3]);
+  expect(chain.map(({ base }) => base)).toEqual([null, chain[0]!.file, chain[1]!.file]);
+  for (const { file, content } of chain) {
+    chunks = [];
+    expect((await restored(file)).equals(content)).toBe(true);
+  }
+  expect(chunks.map(({ packing }) => packing).sort()).toEqual(["deflate", "deflate", "none", "zstd"]);
+  expect(chunks.reduce((sum, { bytes }) => sum + bytes, 0)).toBeLessThan(1.1 * mib);
+});
+
+test("a worker that unpacks no pieces gets their content", async () => {
+  const content = writeDisk(text("one"), sampleBytes(mib), null, null, null);
+  const { file } = await backUp();
+  isOlder = true;
   expect((await restored(file)).equals(content)).toBe(true);
+  expect(chunks).toEqual([0, 1].map(() => ({ packing: "", bytes: mib })));
+});
+
+test("a piece that is damaged on its way is sent again", async () => {
+  const content = writeDisk(text("one"), null, null, null, null);
+  const { file } = await backUp();
+  damages = 2;
+  expect((await restored(file)).equals(content)).toBe(true);
+  expect(chunks.map(({ packing }) => packing)).toEqual(["zstd", "zstd", ""]);
+});
+
+test.for([2, 3])("a changed byte in a packed piece of format %i is refused by name", async (wanted) => {
+  format = wanted;
+  writeDisk(Buffer.from(sampleBytes(mib / 2).toString("hex")), null, null, null, null);
+  const { file } = await backUp();
+  const whole = readFileSync(file);
+  const first = whole.indexOf(10) + 1;
+  for (const at of [first + 1, first + 6, first + 100_000]) {
+    writeFileSync(file, whole.with(at, whole[at]! ^ 0x10));
+    const { exit, stderr } = await run("restore", file, "--name", "copy");
+    expect([exit, stderr]).toEqual([
+      1,
+      expect.stringContaining(`${file} cannot be used: its content is wrong at MiB 0`),
+    ]);
+  }
+  expect(created).toEqual([]);
 });
 
 test("backups that follow each other at once get different names, and each builds on the one before", async () => {

@@ -30,7 +30,7 @@ test("a public validator accepts the document, and refuses a broken one", async 
 
 test("every call of users is offered or withheld, and no call of nodes is", () => {
   const ofUsers = calls.filter(({ may }) => may.some((role) => ["viewer", "operator", "admin"].includes(role)));
-  expect([...titles, ...Object.keys(withheldCalls), "Kv.Session"].sort()).toEqual(
+  expect([...titles, ...Object.keys(withheldCalls), "Kv.Session", "Vm.WriteChunks"].sort()).toEqual(
     ofUsers.map(({ title }) => title).sort(),
   );
   expect(Object.keys(document.paths)).toHaveLength(titles.length);

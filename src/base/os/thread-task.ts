@@ -1,29 +1,17 @@
 /**
- * The protocol between a check and its threads. A thread gets one task at a time. It sends any number of notes, such as
+ * The protocol between a program and its threads. A thread gets one task at a time. It sends any number of notes, such as
  * its progress, and then a result or an error. A `UserError` loses its class between threads, so it travels as data.
  */
 
 import { parentPort, type Worker } from "node:worker_threads";
-import { present } from "../../base/assert.ts";
-import { type ErrorCode, type ErrorDetails, UserError } from "../../base/errors.ts";
-import { startThreadBeside } from "../../base/os/start-thread.ts";
+import { present } from "../assert.ts";
+import { type ErrorCode, type ErrorDetails, UserError } from "../errors.ts";
 
 type ThreadMessage<Note, Result> =
   | { readonly kind: "note"; readonly note: Note }
   | { readonly kind: "result"; readonly result: Result }
   | { readonly kind: "user-error"; readonly code: ErrorCode; readonly message: string; readonly place: ErrorDetails }
   | { readonly kind: "error"; readonly error: Error };
-
-/**
- * Nearly all objects that the evaluation creates become garbage immediately. Some live for a few thousand lines, and a
- * small young generation would copy them again and again. One third of this size is one semi-space.
- */
-const resourceLimits = { maxYoungGenerationSizeMb: 96 };
-
-/** Starts a thread with the module `name` of this directory. */
-export function startThread(name: string, workerData: unknown = null): Worker {
-  return startThreadBeside(import.meta.url, name, { workerData, resourceLimits });
-}
 
 /** Does the work of this thread for each task that arrives. */
 export function serveTasks<Task, Note, Result>(work: (task: Task, notify: (note: Note) => void) => Promise<Result>) {
@@ -54,7 +42,7 @@ export async function runTask<Note, Result>(
   signal?.throwIfAborted();
   const { promise, resolve, reject } = Promise.withResolvers<Result>();
   const abort = (): void => reject(signal?.reason);
-  const end = (code: number): void => reject(new Error(`a thread of the check ended with ${code}`));
+  const end = (code: number): void => reject(new Error(`a thread ended with ${code}`));
   const receive = (message: ThreadMessage<Note, Result>): void => {
     if (message.kind === "result") return resolve(message.result);
     if (message.kind === "error") return reject(message.error);
