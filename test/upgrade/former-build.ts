@@ -1,6 +1,6 @@
 /**
  * Builds a released version from the history of this repository, once per machine: `git archive`, a link to the present
- * `node_modules`, and the version's own `bin/build.js`. No packages are downloaded.
+ * `node_modules`, and the version's own build script. No packages are downloaded.
  *
  * Each process builds in its own directory and renames it when the build is complete. An interrupted build is therefore
  * never used, and parallel builds do not disturb each other. A process that finds another one building waits for it.
@@ -117,7 +117,7 @@ function build(commit: string, root: string, target: string, archives: string): 
     if (!isBuilt) unpackSources(commit, root, own);
     symlinkSync(relative(own, join(root, "node_modules")), join(own, "node_modules"));
     if (!isBuilt) {
-      run(process.execPath, ["bin/build.js"], own);
+      run(process.execPath, [existsSync(join(own, "bin/build.js")) ? "bin/build.js" : "bin/build/build.js"], own);
       saveArchive(own, archive);
     }
     moveInto(target, own);

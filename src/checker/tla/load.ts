@@ -142,6 +142,7 @@ export function loadModules(sources: SpecificationInput): Loaded {
     host,
     dependencies: new Dependencies(),
     replaced: new Map(),
+    isTrusted: sources.isTrusted === true,
     tracksBranches: sources.tracksBranches === true,
     instantiate: (definition, scope, frame) => loader.instantiate(definition, scope, frame),
   };
@@ -160,7 +161,7 @@ export function loadModules(sources: SpecificationInput): Loaded {
   variables.push(...loader.variables);
   loader.refuseMissingConstants();
   const operators = operatorsOf(scope);
-  if (sources.isTrusted !== true) for (const operator of operators.values()) operatorCode(operator);
+  if (!compilation.isTrusted) for (const operator of operators.values()) operatorCode(operator);
   const statements = loader.statements.map(({ statement: { kind, body, at }, scope: home }) => ({
     kind,
     operator: makeOperator({ kind: "operator", name: kind, parameters: [], body, local: true, at }, home),

@@ -32,7 +32,7 @@ export class EpochOverlap {
   /** The first commit and the first VM launch after each header of each node. */
   readonly #steps = new Map<string, QuorumStep>();
   /** By epoch and sender: the time of the latest header after which any node received a message from this sender. */
-  readonly #heardMs = new Map<string, number>();
+  readonly #heardMs = new Map<number, Map<string, number>>();
 
   /** Number of recoveries for which the traces also contain the former epoch. */
   get recoveries(): number {
@@ -53,8 +53,8 @@ export class EpochOverlap {
     // A new node writes its first lines before it knows the epoch of its cluster.
     if (line.event === "Recover" || line.event === "AdvanceCommitIndex") this.#seen.add(epoch);
     if ("from" in line && typeof line.from === "string") {
-      const key = `${epoch} ${line.from}`;
-      this.#heardMs.set(key, Math.max(afterMs, this.#heardMs.get(key) ?? -Infinity));
+      const heardMs = this.#heardMs.get(epoch) ?? new Map<string, number>();
+      this.#heardMs.set(epoch, heardMs.set(line.from, Math.max(afterMs, heardMs.get(line.from) ?? -Infinity)));
     }
     if (line.event !== "AdvanceCommitIndex" && line.event !== "LaunchVm") return;
     const key = `${node} ${afterMs} ${line.event}`;
@@ -65,7 +65,7 @@ export class EpochOverlap {
   find(): Overlap | undefined {
     for (const { node, formerEpoch, timeMs } of this.#recoveries) {
       // If a former member received a message from the recovered node after the recovery, one of the clocks is wrong.
-      if ((this.#heardMs.get(`${formerEpoch} ${node}`) ?? Infinity) > timeMs) continue;
+      if ((this.#heardMs.get(formerEpoch)?.get(node) ?? Infinity) > timeMs) continue;
       const later = [...this.#steps.values()].filter(
         ({ placed: { line }, afterMs }) => afterMs > timeMs && epochOf(line.group) === formerEpoch,
       );

@@ -19,7 +19,7 @@ import { printValue, type Value } from "../tla/values/values.ts";
 import { CheckedFormulas } from "./checked-formulas.ts";
 import { loadGrammar } from "./grammar.ts";
 import { mistakeText } from "./model-source.ts";
-import { parsedModules } from "./parsed-modules.ts";
+import { isParsed, parsedModules } from "./parsed-modules.ts";
 import type { Formula } from "./invariants.ts";
 import type { TraceSpecification } from "./trace-specification.ts";
 import { uncheckedEntries } from "./unchecked-entries.ts";
@@ -57,7 +57,7 @@ export async function loadTraceSpecification(
 ): Promise<TraceSpecification> {
   try {
     const modules = readModules(directory, module);
-    const isOfProgram = [...modules.values()].every(parsedModules);
+    const isOfProgram = [...modules.values()].every(isParsed);
     const parse = isOfProgram ? unneeded : await loadGrammar();
     const configurationText = readTextFileSync(join(directory, `${module}.cfg`));
     const key = JSON.stringify([

@@ -11,17 +11,25 @@ import { parseModules } from "../tla/parse/parse.ts";
 import type { Module } from "../tla/parse/syntax.ts";
 import { loadGrammar } from "./grammar.ts";
 
-type Kept = ReadonlyMap<string, readonly Module[]>;
+/** By the text of a file: its modules, serialized. A check needs only some of them. */
+type Kept = ReadonlyMap<string, Uint8Array>;
 
 /** The file that the build creates beside this module. */
 const ownPath = fileURLToPath(new URL("./parsed-modules.bin", import.meta.url));
 
 let own: Kept | undefined;
+const inUse = new Map<string, readonly Module[]>();
 
-/** Returns the syntax of `text`, a module of a specification, or undefined if the build has not parsed it. */
-export function parsedModules(text: string): readonly Module[] | undefined {
+/** Returns whether the build has parsed `text`, a module of a specification. */
+export function isParsed(text: string): boolean {
   own ??= readParsed(ownPath);
-  return own.get(text);
+  return own.has(text);
+}
+
+/** Returns the syntax of `text`, or undefined if the build has not parsed it. */
+export function parsedModules(text: string): readonly Module[] | undefined {
+  if (isParsed(text) && !inUse.has(text)) inUse.set(text, deserialize(own!.get(text)!) as readonly Module[]);
+  return inUse.get(text);
 }
 
 /**
@@ -35,5 +43,6 @@ export function readParsed(path: string): Kept {
 /** Parses `modules`, which are texts by name, and stores the results for `parsedModules`. Used by the build. */
 export async function keepParsedModules(modules: ReadonlyMap<string, string>, path = ownPath): Promise<void> {
   const parse = await loadGrammar();
-  writeFileSync(path, serialize(new Map([...modules].map(([name, text]) => [text, parseModules(name, text, parse)]))));
+  const kept: Kept = new Map([...modules].map(([name, text]) => [text, serialize(parseModules(name, text, parse))]));
+  writeFileSync(path, serialize(kept));
 }

@@ -102,7 +102,7 @@ async function actAsVm(image: RbdImage): Promise<void> {
   });
   await image.ceph.rbd(["snap", "create", `${image.spec}@trial`], options);
   const read = await withServer(image, { snapshot: "trial" }, (server) =>
-    server.use((client) => client.read(0, trialBytes, trialBytes)),
+    server.use((client) => client.read(Buffer.alloc(trialBytes), 0, trialBytes)),
   );
   if (!read.equals(written))
     throw new CephError("refused", null, "its snapshot lacks a flushed write", "See `ceph health detail`.");

@@ -33,6 +33,6 @@ export class ImageReader {
 export function readFrom(server: ImageServer, buffer: Buffer, position: number): Promise<number> {
   return server.use(async (client) => {
     const length = Math.min(buffer.length, client.size - position);
-    return length <= 0 ? 0 : (await client.read(position, length, chunkBytes)).copy(buffer);
+    return length <= 0 ? 0 : (await client.read(buffer.subarray(0, length), position, chunkBytes)).length;
   });
 }

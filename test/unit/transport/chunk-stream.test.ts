@@ -2,7 +2,6 @@
 
 import { hash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
-import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { returnMemory } from "../../../src/base/chunk-memory.ts";
 import { UserError } from "../../../src/base/errors.ts";
@@ -38,7 +37,7 @@ test("chunks of any sizes stay intact while the daemon works on several, and nee
       return {};
     },
   });
-  const sizes = await fc.sample(fc.oneof(fc.nat(mib), fc.constantFrom(0, 1, mib / 2, mib)), 150);
+  const sizes = Array.from({ length: 150 }, (_, at) => [0, 1, mib][at % 10] ?? random.readUInt32BE(4 * at) % mib);
   await Promise.all(
     sizes.map((size, place) => {
       const data = random.subarray(place, place + size);

@@ -59,6 +59,7 @@ export class ActionCodes {
         watch: watch ?? null,
         labels: labels ?? null,
         trail,
+        isLazy: compilation.isTrusted,
         inlining: [definition],
         procedures: new Map(),
       };

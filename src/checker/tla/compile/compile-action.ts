@@ -125,11 +125,12 @@ function compileChoice(node: Kind<"if">, scope: Scope, then: Run, plan: ActionPl
 
 function compileCases(node: Kind<"case">, scope: Scope, then: Run, plan: ActionPlan): Run {
   const arm = compileArms(node, scope);
-  const runs = node.arms.map((one) => compileBranch(one.value, scope, then, plan));
+  const compile = (number: number): Run => compileBranch(node.arms[number]!.value, scope, then, plan);
+  const runs = node.arms.map((_, number) => (plan.isLazy === true ? undefined : compile(number)));
   const other = node.other === null ? noArm(node) : compileBranch(node.other, scope, then, plan);
   return (frame) => {
     const number = arm(frame);
-    return (number < 0 ? other(frame) : runs[number]!(frame)) === true;
+    return (number < 0 ? other(frame) : (runs[number] ??= compile(number))(frame)) === true;
   };
 }
 

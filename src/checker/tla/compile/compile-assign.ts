@@ -27,6 +27,8 @@ export interface ActionPlan {
   readonly labels: Labels | null;
   /** Gets the places of the branches that the search is in (`branch-trail.ts`). */
   readonly trail?: SourceLocation[] | undefined;
+  /** The action is known to have no errors, so an arm of a CASE is compiled only when it is first taken. */
+  readonly isLazy?: boolean;
   /** The operators whose bodies are being inlined, to detect recursion. */
   readonly inlining: readonly OperatorDefinition[];
   /** Recursive actions that are already compiled, for each instance, by the variables that they get as arguments. */

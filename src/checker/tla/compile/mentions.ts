@@ -112,7 +112,10 @@ class ParameterUses {
     let found = false;
     let index = 0;
     visitParts(node, (part) => {
-      const passed = callee !== undefined && this.has(callee, index++);
+      const position = index++;
+      // Most arguments lack the name, and need no search through the callee.
+      if (callee !== undefined && !mentionsName(part, new Set([name]))) return;
+      const passed = callee !== undefined && this.has(callee, position);
       found ||= this.#occurs(part, scope, name, isInside || passed);
     });
     return found;

@@ -100,6 +100,8 @@ export interface Compilation {
   dependencies: Dependencies;
   /** Replacements of definitions by the configuration, by `identity`. */
   readonly replaced: Map<unknown, Replacement>;
+  /** The modules are known to have no errors. */
+  readonly isTrusted: boolean;
   /** Whether `IF` and `CASE` add their arms to `trail`, which exists while a step is repeated (`branch-trail.ts`). */
   readonly tracksBranches: boolean;
   trail?: SourceLocation[] | undefined;

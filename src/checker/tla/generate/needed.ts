@@ -20,29 +20,41 @@ function any(all: readonly Names[]): Names {
   return names;
 }
 
-/** By the text of a definition, because a specification is loaded again for each set of constants. */
-const ofDefinitions = { value: new WeakMap<Expression, Names>(), action: new WeakMap<Expression, Names>() };
+/** With this many arms, hardly a name is in all of them, and the search would visit much of the specification. */
+const manyArms = 16;
+
+/** By the text, because a specification is loaded again for each set of constants. */
+const ofExpressions = { value: new WeakMap<Expression, Names>(), action: new WeakMap<Expression, Names>() };
 
 export function neededBy({ definition: { body }, home }: Operator, use: Use): Names {
-  const known = ofDefinitions[use];
-  if (!known.has(body)) {
-    // Ends a recursion.
-    known.set(body, none);
-    known.set(body, neededIn(body, home, use));
-  }
-  return known.get(body)!;
+  return neededIn(body, home, use);
 }
 
 /** Returns the names that `node` nearly always evaluates. An action evaluates all conjuncts unless it is rejected. */
 export function neededIn(node: Expression, scope: Scope, use: Use): Names {
-  const inValue = (part: Expression): Names => neededIn(part, scope, "value");
-  const inPart = (part: Expression): Names => neededIn(part, scope, use);
+  const known = ofExpressions[use];
+  if (!known.has(node)) {
+    // Ends a recursion.
+    known.set(node, none);
+    known.set(node, search(node, scope, use));
+  }
+  return known.get(node)!;
+}
+
+/** The generator asks about each LET, so these are remembered. */
+const inExpression = (node: Expression, scope: Scope, use: Use): Names =>
+  (node.kind === "let" ? neededIn : search)(node, scope, use);
+
+function search(node: Expression, scope: Scope, use: Use): Names {
+  const inValue = (part: Expression): Names => inExpression(part, scope, "value");
+  const inPart = (part: Expression): Names => inExpression(part, scope, use);
   switch (node.kind) {
     case "junction":
       return node.and && use === "action" ? any(node.items.map(inPart)) : inValue(node.items[0]!);
     case "if":
       return any([inValue(node.test), both(inPart(node.yes), inPart(node.no))]);
     case "case": {
+      if (node.arms.length >= manyArms) return inValue(node.arms[0]!.test);
       const arms = [...node.arms.map(({ value }) => value), ...(node.other === null ? [] : [node.other])];
       return any([inValue(node.arms[0]!.test), arms.map(inPart).reduce(both)]);
     }

@@ -7,6 +7,7 @@
 import { once } from "node:events";
 import type { Socket } from "node:net";
 
+import { freeMemory } from "../../../base/chunk-memory.ts";
 import { UserError } from "../../../base/errors.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 
@@ -48,7 +49,9 @@ export interface NbdOptions {
 export class NbdClient {
   readonly #socket: Socket;
   readonly #pieces: AsyncIterator<Buffer>;
-  #rest: Buffer = Buffer.alloc(0);
+  /** The latest bytes from the socket, and the part of them that is still unread. */
+  #piece: Buffer = Buffer.alloc(0);
+  #rest = this.#piece;
   #size = 0;
   readonly #timeoutMs: number;
   readonly #failure: (why: string) => Error;
@@ -137,13 +140,16 @@ export class NbdClient {
     return this.#size;
   }
 
-  /** Reads a range by requests of at most `partBytes`, which are sent at once. Their replies come in any order. */
-  async read(position: number, length: number, partBytes: number): Promise<Buffer> {
+  /**
+   * Fills `data` from `position`, and returns it. The requests have at most `partBytes`, and are sent at once. Their
+   * replies come in any order.
+   */
+  async read(data: Buffer, position: number, partBytes: number): Promise<Buffer> {
+    const { length } = data;
     await this.#awaitWrites(0);
     const offsets = Array.from({ length: Math.ceil(length / partBytes) }, (_, part) => part * partBytes);
     const lengthAt = (offset: number): number => Math.min(partBytes, length - offset);
     this.#socket.write(Buffer.concat(offsets.map((offset) => requestOf(offset, position + offset, lengthAt(offset)))));
-    const data = Buffer.allocUnsafe(length);
     try {
       for (const open = new Set(offsets); open.size > 0;) {
         const header = await this.#readBytes(headerBytes);
@@ -223,7 +229,9 @@ export class NbdClient {
         const timer = setTimeout(() => this.#socket.destroy(this.#failure("it does not answer")), this.#timeoutMs);
         const next = await this.#pieces.next().finally(() => clearTimeout(timer));
         if (next.done === true) throw this.#failure("it closed the connection");
-        this.#rest = next.value;
+        // Nothing else refers to what the socket has read.
+        if (this.#piece.length === this.#piece.buffer.byteLength) freeMemory(this.#piece);
+        this.#rest = this.#piece = next.value;
       }
       const copied = this.#rest.copy(target, done);
       this.#rest = this.#rest.subarray(copied);

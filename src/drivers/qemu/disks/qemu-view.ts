@@ -141,10 +141,13 @@ class QemuView {
       throw isGivenUp ? noSpace() : error;
     };
     const nextData = nextDataBy(new Holes((from) => this.#findHoles(reader, from)));
+    const chunk = Buffer.allocUnsafeSlow(chunkBytes);
     return {
       bytes: reader.size,
       read: (chunkIndex, total) =>
-        reader.read(chunkIndex * chunkBytes, lengthOf(chunkIndex, total), clusterBytes).catch(explain),
+        reader
+          .read(chunk.subarray(0, lengthOf(chunkIndex, total)), chunkIndex * chunkBytes, clusterBytes)
+          .catch(explain),
       nextData: (chunkIndex) => nextData(chunkIndex).catch(explain),
       check: () => Promise.resolve(), // QEMU refuses to read blocks that it could not copy
       release,
@@ -159,7 +162,7 @@ class QemuView {
   async #findHoles(reader: NbdClient, from: number): Promise<FoundHoles> {
     const found: FoundHoles[] = [];
     for (const file of this.#files) found.push(await findHoles(file, from));
-    await reader.read(0, 512, clusterBytes);
+    await reader.read(Buffer.alloc(512), 0, clusterBytes);
     return found.reduce(commonHoles);
   }
 
