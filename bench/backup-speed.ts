@@ -143,7 +143,7 @@ try {
   for (const name of contenders.keys()) {
     const own = rounds.filter((round) => round.name === name);
     const cells = [own.map(({ backup }) => backup), own.map(({ restore }) => restore)].map(cellOf);
-    console.log(`| ${name} | ${cells.join(" | ")} | ${Math.round((own[0]?.storedBytes ?? 0) / mib)} MiB |`);
+    console.log(`| ${name} | ${cells.join(" | ")} | ${((own[0]?.storedBytes ?? 0) / mib).toFixed(1)} MiB |`);
   }
   console.log(`load of the last five minutes: ${loadavg()[1]?.toFixed(1)}`);
 } finally {

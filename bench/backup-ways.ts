@@ -4,12 +4,12 @@
  * may run. Each new disk is compared with the original. Needs QEMU and MinIO.
  */
 
-import { execFileSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { randomBytes, randomInt, randomUUID } from "node:crypto";
 import * as fs from "node:fs";
 import { cpus, tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
+import { parseArgs, promisify } from "node:util";
 
 import { startMinio } from "../test/minio-server.ts";
 import { Cluster, steadyVms } from "../test/system/support/cluster.ts";
@@ -19,6 +19,7 @@ import { programFileIn, programUnderTest } from "../test/system/support/program.
 const { values } = parseArgs({
   options: { mib: { type: "string", default: "8192" }, directory: { type: "string", default: tmpdir() } },
 });
+const execute = promisify(execFile);
 const mib = 2 ** 20;
 const diskMib = Number(values.mib);
 const directory = fs.realpathSync(fs.mkdtempSync(join(values.directory, "blixard-bench-")));
@@ -33,16 +34,15 @@ const contents = [
 ];
 
 /** Writes every `step`th MiB. A quarter of the disk stays a hole. */
-function fill(path: string, step: number): void {
-  const file = fs.openSync(path, "r+");
+async function fill(path: string, step: number): Promise<void> {
+  await using file = await fs.promises.open(path, "r+");
   for (let index = 0; index < diskMib; index += step) {
     const content = contents[(index >> 2) % 4];
-    if (content !== undefined) fs.writeSync(file, content.fill(randomUUID(), 0, 36), 0, mib, index * mib);
+    if (content !== undefined) await file.write(content.fill(randomUUID(), 0, 36), 0, mib, index * mib);
   }
   // An import requires the signature of a boot sector.
-  fs.writeSync(file, Buffer.from([0x55, 0xaa]), 0, 2, 510);
-  fs.fsyncSync(file);
-  fs.closeSync(file);
+  await file.write(Buffer.from([0x55, 0xaa]), 0, 2, 510);
+  await file.sync();
 }
 
 const busyMs = (): number => cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0);
@@ -53,31 +53,31 @@ try {
   const [worker, other] = [cluster.node("n1"), cluster.node("n2")];
   const { endpoint, accessKey, secretKey } = minio.access;
   const env = { ...process.env, BLIXARD_S3_ACCESS_KEY: accessKey, BLIXARD_S3_SECRET_KEY: secretKey };
-  const run = (line: string, { address } = worker): void => {
+  const run = async (line: string, { address } = worker): Promise<void> => {
     const words = [programFileIn(programUnderTest), ...line.split(" "), "--addr", address];
-    execFileSync(process.execPath, words, { cwd: directory, env, stdio: "pipe", encoding: "utf8" });
+    await execute(process.execPath, words, { cwd: directory, env });
   };
   const diskOf = async (vm: string): Promise<string> =>
     join(worker.dataDir, "vms", (await cluster.vm(vm)).uuid, "disk.raw");
   const time = async (way: string, line: string, node = worker): Promise<void> => {
     const before = { ms: performance.now(), busyMs: busyMs() };
-    run(line, node);
+    await run(line, node);
     const seconds = [performance.now() - before.ms, busyMs() - before.busyMs].map((ms) => (ms / 1_000).toFixed(1));
     console.log(`| ${way} | ${seconds.join(" s | ")} s |`);
     if (!line.includes("copy")) return;
-    execFileSync("cmp", [await diskOf("db"), await diskOf("copy")], { stdio: "inherit" });
-    run("vm delete copy --wait");
+    await execute("cmp", [await diskOf("db"), await diskOf("copy")]);
+    await run("vm delete copy --wait");
   };
   fs.writeFileSync(join(directory, "key"), randomBytes(32), { mode: 0o600 });
   fs.mkdirSync(join(directory, "chain"));
   await minio.createBucket("bench", "versioned");
-  run("worker register");
-  run(`vm create db --driver qemu --disk ${diskMib} --wait`);
-  run("vm stop db --wait");
-  fill(await diskOf("db"), 1);
+  await run("worker register");
+  await run(`vm create db --driver qemu --disk ${diskMib} --wait`);
+  await run("vm stop db --wait");
+  await fill(await diskOf("db"), 1);
   console.log(`| ${diskMib} MiB | time | CPU time |\n|---|---:|---:|`);
   await time("backup", "vm backup db chain --key-file key");
-  fill(await diskOf("db"), 21);
+  await fill(await diskOf("db"), 21);
   await time("incremental backup, which must read all", "vm backup db chain --incremental --key-file key");
   const latest = fs.readdirSync(join(directory, "chain")).sort().at(-1);
   await time("restore of that chain", `vm restore chain/${latest} --name copy --key-file key`);
@@ -90,10 +90,10 @@ try {
   for (const path of ["chain", "file", "disk.raw"]) fs.rmSync(join(directory, path), { recursive: true });
   const bucket = `s3://bench --endpoint ${endpoint} --key-file key`;
   const farOff = new Date(Date.now() + 12 * 3_600_000).toISOString().slice(11, 16);
-  run(`backup schedule bench --vms db --at ${farOff} --zone UTC --to ${bucket}`);
+  await run(`backup schedule bench --vms db --at ${farOff} --zone UTC --to ${bucket}`);
   await time("backup to MinIO", "backup run bench --wait");
   await time("restore from MinIO", `vm restore db --from ${bucket} --name copy`);
-  run("vm start db --wait");
+  await run("vm start db --wait");
   fs.mkdirSync(join(directory, "chain"));
   await time("backup of the running VM", "vm backup db chain --key-file key");
   await time("incremental backup of it", "vm backup db chain --incremental --key-file key");

@@ -4,7 +4,7 @@ import { lstat, open, readdir, rm, stat } from "node:fs/promises";
 import { takeMemory } from "../../base/chunk-memory.ts";
 import { UserError } from "../../base/errors.ts";
 import type { Clock } from "../session/clock.ts";
-import { ignore, isError, recover } from "../../base/os/expected-errors.ts";
+import { ignore, isError, recover, reportedElsewhere } from "../../base/os/expected-errors.ts";
 import type { ArchiveHead } from "./archive-format.ts";
 import { NewFile } from "./new-file.ts";
 
@@ -105,6 +105,9 @@ export function isFull(error: unknown): boolean {
   return isError(error, "disk-full");
 }
 
+/** A file is synced while more of it is packed, so that the last sync is short. */
+const syncEveryBytes = 64 * 2 ** 20;
+
 /** `beforePublish` may throw, to keep a complete file from getting its name. */
 export function directoryStore(beforePublish = async (): Promise<void> => {}): FileStore {
   const remove = (path: string): Promise<void> => rm(path, { force: true });
@@ -125,6 +128,8 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
         });
       };
       let bytes = 0;
+      let syncedBytes = 0;
+      let syncing = Promise.resolve();
       return {
         get bytes() {
           return bytes;
@@ -132,8 +137,14 @@ export function directoryStore(beforePublish = async (): Promise<void> => {}): F
         async append(data) {
           await file.handle.writeFile(data).catch(named);
           bytes += data.length;
+          if (bytes - syncedBytes < syncEveryBytes) return;
+          syncedBytes = bytes;
+          await syncing;
+          syncing = file.handle.datasync().catch(named);
+          syncing.catch(reportedElsewhere); // the next sync waits for this one
         },
         async publish(verify) {
+          await syncing;
           await file.handle.sync().catch(named);
           // Some shares send a file, or report its errors, only when it is closed.
           await file.handle.close().catch(named);
