@@ -166,8 +166,8 @@ test.skipIf(lacksQemu)(
     const content = readFileSync(volume);
 
     // This restore ends when it has sent a part of the disks.
-    const lastPiece = readFileSync(backup).indexOf(10) + 2_500;
-    const broken = readFileSync(backup).fill(0xff, lastPiece, lastPiece + 8);
+    const lastPiece = readFileSync(backup).lastIndexOf("28b52ffd", "hex"); // the magic number of zstd
+    const broken = readFileSync(backup).fill(0xff, lastPiece + 8, lastPiece + 16);
     expectRefusal(
       await cli(`vm restore ${file("broken", broken)} --in-place`),
       1,

@@ -72,7 +72,9 @@ step("are shown, restored and deleted by the web page", async () => {
   await pageWith(web.url, "/vms/db", ({ page }) => page.is === "workload" && page.snapshots[1]?.worker === "n3");
   const change = (action: string, snapshot: string) =>
     call(web.url, "Vm.ChangeSnapshot", { name: "db", snapshot, action, confirm: snapshot });
-  expect(await change("restore", "two")).toEqual({ value: {} });
+  expect(await change("restore", "two")).toEqual({
+    value: { title: "Snapshot two is restored", notes: expect.any(Array) },
+  });
   expect(diskOn(n2)).toBe("two");
   const [former = ""] = await listed();
   for (const snapshot of [former.split(" ")[0] ?? "", "two@n3"])
