@@ -482,6 +482,8 @@ export interface Launch {
   readonly incoming?: Incoming;
   /** The guest does not run until it is linked with this replica, or until `link.detach`. */
   readonly linkedSince?: number | undefined;
+  /** The firmware boots the CD, and the guest counts as up at once. */
+  readonly bootsCd?: boolean | undefined;
   /** With a lease, the handle has a `freezer` if the machine supports that. */
   readonly withFreezer?: boolean | undefined;
 }

@@ -116,7 +116,7 @@ class LocalDriver implements VmDriver {
     this.#assertEnded(uuid);
     await clearRunDirectory(dir);
     if (hasFile) await makeVolumeDirectory(dir, uuid);
-    const prepared = await this.#mechanism.prepare(spec, uuid, dir, incoming);
+    const prepared = await this.#mechanism.prepare(spec, uuid, dir, incoming, order.bootsCd);
     const command =
       linkedSince === undefined
         ? prepared

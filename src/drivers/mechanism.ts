@@ -123,7 +123,7 @@ export interface Mechanism {
    * Checks the specification, prepares the files that the VM needs in `dir`, and returns the command. With `incoming`,
    * the VM waits for its memory.
    */
-  prepare(spec: VmSpec, uuid: string, dir: RunDir, incoming?: Incoming): Promise<VmCommand>;
+  prepare(spec: VmSpec, uuid: string, dir: RunDir, incoming?: Incoming, bootsCd?: boolean): Promise<VmCommand>;
   /** Changes the command so that the guest waits for the link with its replica. See `VmLink.isAwaited`. */
   awaitingLink?(command: VmCommand, dir: RunDir, since: number, isArriving: boolean): Promise<VmCommand>;
   /** Copies the disk of the image, if the VM has none yet. */

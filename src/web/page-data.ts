@@ -215,6 +215,8 @@ export interface WorkloadPage {
   readonly desired: string;
   readonly group: Group;
   readonly canStartWithoutDisk: boolean;
+  /** The VM boots like a PC, so it may have a CD. */
+  readonly mayHaveCd: boolean;
   readonly mayHaveScreen: boolean;
   readonly canAddDisk: boolean;
   readonly placement: readonly { readonly worker: string; readonly reason: string; readonly free: string }[];

@@ -126,6 +126,12 @@ export function wordsBehind(
 }
 
 /** Flags that say how to stop a guest. */
+export const bootFlag = Flags.string({
+  options: ["cdrom"],
+  description:
+    "Boot the CD of `vm set --cdrom`, or else the installer, instead of the disk. For this one start, neither a health check nor the boot deadline ends the guest.",
+});
+
 export const stopFlags = {
   force: Flags.boolean({ description: "End it at once, without asking the guest to shut down." }),
   grace: Flags.custom<number>({

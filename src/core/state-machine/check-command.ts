@@ -85,6 +85,7 @@ const ttlLimitMs = 3_600_000;
 const leaseLimitMs = 86_400_000;
 const isKind = isMessage;
 const isGrace = isCount(0, dayMs);
+const isBoot = isOneOf("cdrom");
 
 const exitShape = shape({
   how: isOneOf(...exitReasons),
@@ -138,14 +139,17 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
       { node: isIdentifier, hasDisk: isBoolean, volumes: isNewDisks },
     ),
   ],
-  ["vm-start", shape({ kind: isKind, name: isWorkloadName }, { again: isShape(againShape), startup: isCount(1) })],
+  [
+    "vm-start",
+    shape({ kind: isKind, name: isWorkloadName }, { again: isShape(againShape), startup: isCount(1), boot: isBoot }),
+  ],
   [
     "vm-stop",
     shape({ kind: isKind, name: isWorkloadName, force: isBoolean }, { graceMs: isGrace, shutdown: isCount(1) }),
   ],
   ["vm-pause", shape({ kind: isKind, name: isWorkloadName })],
   ["vm-resume", shape({ kind: isKind, name: isWorkloadName })],
-  ["vm-restart", shape({ kind: isKind, name: isWorkloadName, force: isBoolean }, { graceMs: isGrace })],
+  ["vm-restart", shape({ kind: isKind, name: isWorkloadName, force: isBoolean }, { graceMs: isGrace, boot: isBoot })],
   ["vm-delete", shape({ kind: isKind, name: isWorkloadName }, { uuid: isIdentifier })],
   [
     "vm-set",

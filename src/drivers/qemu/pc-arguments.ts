@@ -15,12 +15,13 @@ export const cdDrive = { id: "cdrom", node: "first-cd" } as const;
 
 type Pc = PcSettings & Pick<VmSpec, "nvram">;
 
-/** `cd` is the path of the ISO image for the second CD drive. */
+/** `cd` is the path of the ISO image for the second CD drive. With `bootsCd`, the firmware tries that drive first. */
 export function pcArguments(
   pc: Pc,
   extras: readonly MachineExtra[],
   cd: string | null,
   isConfined = false,
+  bootsCd = false,
 ): readonly string[] {
   return [
     ...firmwareArguments(pc),
@@ -29,7 +30,7 @@ export function pcArguments(
     ...(pc.clock === "local" ? ["-rtc", "base=localtime,driftfix=slew"] : []),
     ...(extras.includes("tablet") ? tablet : []),
     ...(extras.includes("balloon") ? balloon : []),
-    ...(extras.includes("cdrom") ? cdArguments(cd) : []),
+    ...(extras.includes("cdrom") ? cdArguments(cd, bootsCd ? "0" : "3") : []),
   ];
 }
 
@@ -79,8 +80,8 @@ const tablet = ["-device", "qemu-xhci,id=usb,addr=0x18,p2=1,p3=0", "-device", "u
 /** The guest reports the pages that it has freed, and the worker takes them back. */
 const balloon = ["-device", "virtio-balloon-pci,addr=0x19,free-page-reporting=on"];
 
-function cdArguments(filename: string | null): readonly string[] {
-  const device = { id: cdDrive.id, bus: "ide.1", bootindex: "3", ...(filename !== null && { drive: cdDrive.node }) };
+function cdArguments(filename: string | null, bootindex: string): readonly string[] {
+  const device = { id: cdDrive.id, bus: "ide.1", bootindex, ...(filename !== null && { drive: cdDrive.node }) };
   return [
     ...(filename === null ? [] : blockdev({ driver: "file", "node-name": cdDrive.node, filename, "read-only": true })),
     "-device",

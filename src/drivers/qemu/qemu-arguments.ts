@@ -97,6 +97,8 @@ interface DiskStart {
   readonly boot: DiskBoot;
   /** Absolute path of an ISO image, for a CD-ROM drive. */
   readonly iso?: string | undefined;
+  /** The firmware tries that image before the disk. */
+  readonly bootsIso?: boolean;
   /** Whether the guest gets a disk with the settings for its first boot. Default: yes. */
   readonly seed?: boolean;
 }
@@ -144,7 +146,7 @@ export function qemuArguments(machine: QemuMachine): readonly string[] {
     "-device", `virtio-rng-${bus}`,
     ...slotArguments(bus, machine.nics ?? [{ mac: macOf({}, 0, uuid) }], machine),
     ...(volume === undefined ? [] : volumeArguments(diskBus, volume, machine)),
-    ...(boot === undefined ? [] : [...isoArguments(machine.iso), ...(machine.seed === false ? [] : seedDisk)]),
+    ...(boot === undefined ? [] : [...isoArguments(machine), ...(machine.seed === false ? [] : seedDisk)]),
     ...(boot === undefined ? [] : agentPort(own(guestAgentSocket))),
     ...(incoming !== "none" ? ["-incoming", `unix:${own(memorySocket)}`] : []),
     ...(incoming !== "none" || machine.cephNode !== undefined ? ["-S"] : []),
@@ -188,14 +190,14 @@ function diskBootArguments(
   ];
 }
 
-/** The firmware tries the disk first, so it boots the ISO image only until a system is installed. */
-function isoArguments(path: string | undefined): readonly string[] {
+/** By default the firmware tries the disk first, so it boots the ISO image only until a system is installed. */
+function isoArguments({ iso: path, bootsIso = false }: DiskStart): readonly string[] {
   if (path === undefined) return [];
   const filename = absolutePath("ISO image", path);
   // prettier-ignore
   return [
     "-blockdev", JSON.stringify({ driver: "file", "node-name": "iso", filename, "read-only": true }),
-    "-device", `ide-cd,${option({ drive: "iso", bus: "ide.0", bootindex: "2" })}`,
+    "-device", `ide-cd,${option({ drive: "iso", bus: "ide.0", bootindex: bootsIso ? "0" : "2" })}`,
   ];
 }
 

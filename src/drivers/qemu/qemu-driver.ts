@@ -113,12 +113,12 @@ export function qemuDriver(options: QemuDriverOptions): VmDriver {
     consoleSocket: "serial.sock",
     opensCephVolumes: true,
     probe: () => probe(options),
-    async prepare(spec, uuid, dir, incoming = "none") {
+    async prepare(spec, uuid, dir, incoming = "none", bootsCd = false) {
       const taken = await takeRestingBitmaps(dir);
       const { isInCeph } = volumeOf(dir);
       if (taken !== null && incoming === "none" && !isInCeph) bitmaps.set(dir.path, taken);
       const isConfining = options.confines === true;
-      const command = await prepare({ ...options, userNetwork, isConfining }, spec, uuid, dir, incoming);
+      const command = await prepare({ ...options, userNetwork, isConfining }, spec, uuid, dir, incoming, bootsCd);
       if (isInCeph) await awaitAdmission(dir, connectionsIn(command.argv));
       return isConfining ? inScope(command, spec, uuid) : command;
     },
@@ -204,10 +204,12 @@ async function prepare(
   uuid: string,
   dir: RunDir,
   incoming: Incoming,
+  bootsCd: boolean,
 ): Promise<VmCommand> {
   const image = await resolveImage(options, spec);
   requireMemory(spec, image);
-  if (image.ready !== undefined) await writeFile(join(dir.path, "ready.line"), image.ready, { mode: 0o600 });
+  if (image.ready !== undefined && !bootsCd)
+    await writeFile(join(dir.path, "ready.line"), image.ready, { mode: 0o600 });
   const store = volumeOf(dir);
   if (image.disk !== undefined && incoming === "none" && !store.isInCeph) await ownDisk(spec, image.disk, dir);
   const accel = options.accel ?? (await detectAccelerator());
@@ -254,18 +256,24 @@ async function prepare(
     if (obstacle !== null) options.warn?.(name, `${obstacle.reason}. ${obstacle.next}`);
     const { boot } = image;
     const iso = image.iso === undefined ? undefined : await imagePath(dir, images, image.iso);
-    await describeGuest(spec, spec.boot !== undefined || iso !== undefined, dir);
+    await describeGuest(spec, bootsCd || spec.boot !== undefined || iso !== undefined, dir);
     const { folders = [], devices = [] } = spec;
     requireResources(spec);
     const cd = await cdPath(options, dir, spec.cdrom);
+    const bootsIso = bootsCd && spec.cdrom === undefined;
+    if (bootsCd && incoming === "none" && (bootsIso ? iso === undefined : cd === null))
+      throw new UserError("NOT_FOUND", `this worker does not have the CD from which VM ${name} should boot`, {
+        next: "See `blixard image list`, and start the VM again.",
+      });
     const argv = [
-      ...qemuArguments({ ...machine, boot, iso, seed: needsSeed(spec, image), pc: spec }),
+      ...qemuArguments({ ...machine, boot, iso, bootsIso, seed: needsSeed(spec, image), pc: spec }),
       // The memory of a guest with a PCI device is pinned.
       ...pcArguments(
         spec,
         devices.length === 0 ? extras : extras.filter((extra) => extra !== "balloon"),
         cd,
         isConfined,
+        bootsCd && !bootsIso,
       ),
       ...resourceArguments(folders, devices, memoryMib),
     ];

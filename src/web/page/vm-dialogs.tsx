@@ -15,7 +15,7 @@ import { useRead } from "./read.ts";
 export const serviceOf = ({ kind }: Pick<ListRow, "kind">): string =>
   ({ vm: "Vm", service: "Service", task: "Task" })[kind];
 
-export function MoreMenu({ page: { row, desired, group } }: { page: WorkloadPage }) {
+export function MoreMenu({ page: { row, desired, group, mayHaveCd } }: { page: WorkloadPage }) {
   const { open, action } = useShell();
   const { name, uuid } = row;
   const vm = { name, uuid };
@@ -24,6 +24,7 @@ export function MoreMenu({ page: { row, desired, group } }: { page: WorkloadPage
   const running = [
     ...(desired === "paused" ? [calling("Resume")] : []),
     ...(desired === "running" && group === "running" ? [calling("Pause")] : []),
+    ...(mayHaveCd ? [opening("Boot from CD…", <BootCdDialog {...vm} isOff={group === "stopped"} />)] : []),
   ];
   const keeping = [
     ...(row.disk ? [opening("Snapshot…", <SnapshotDialog {...vm} />)] : []),
@@ -36,6 +37,25 @@ export function MoreMenu({ page: { row, desired, group } }: { page: WorkloadPage
     opening("Delete…", <DeleteDialog row={row} />),
   ];
   return <Menu label="More" groups={[running, keeping, losing.map((item) => ({ ...item, isDangerous: true }))]} />;
+}
+
+function BootCdDialog({ name, uuid, isOff }: Shown & { isOff: boolean }) {
+  const [force, setForce] = useState(false);
+  return (
+    <CallDialog
+      title={`Boot ${name} from its CD`}
+      button="Boot from CD"
+      call="Vm.Restart"
+      fields={{ name, uuid, force, boot: "cdrom" }}
+      command={["vm", "restart", name, "--boot", "cdrom", ...(force ? ["--force"] : [])]}
+    >
+      <p>
+        {isOff ? `${name} starts` : `${name} shuts down, and starts`} from the CD of its settings, or else from its
+        installer. Its next start uses the disk again.
+      </p>
+      {!isOff && <Check label="Power off instead of a shutdown" isChecked={force} onChange={setForce} />}
+    </CallDialog>
+  );
 }
 
 function PowerOffDialog({ name, uuid }: Shown) {

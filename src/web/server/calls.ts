@@ -38,7 +38,15 @@ function change(kind: Kind, method: Method, more: (parts: CallParts) => object =
   const run = async (parts: CallParts): Promise<Notice> => {
     const { fields, write, workloads } = parts;
     const { expected } = fields;
-    const asked = { name: fields.text("name"), acceptDataLoss: false, from: "", uuid: "", expected, ...more(parts) };
+    const asked = {
+      name: fields.text("name"),
+      acceptDataLoss: false,
+      from: "",
+      uuid: "",
+      boot: "",
+      expected,
+      ...more(parts),
+    };
     const { vm, warnings, notes, dataNote } = await write((daemon, request, options) =>
       method(daemon)({ ...asked, request }, options),
     );
@@ -50,7 +58,7 @@ function change(kind: Kind, method: Method, more: (parts: CallParts) => object =
 }
 
 const confirmed = ({ fields }: CallParts): object => (fields.requireConfirmed("name"), {});
-const forced = ({ fields }: CallParts): object => ({ force: fields.flag("force") });
+const forced = ({ fields }: Pick<CallParts, "fields">): object => ({ force: fields.flag("force") });
 const moved = ({ fields }: CallParts): object => ({ to: fields.text("to"), live: fields.flag("live") });
 /** The field `uuid` protects a deletion at level 9, which cannot check `expected`, too. */
 function deletion(parts: CallParts): object {
@@ -128,7 +136,11 @@ const table: Readonly<Record<string, Call>> = {
     (parts) => (parts.fields.flag("acceptDataLoss") ? { ...confirmed(parts), acceptDataLoss: true } : {}),
   ),
   "Vm.Stop": change("vm", ({ vm }) => vm.stop, forced),
-  "Vm.Restart": change("vm", ({ vm }) => vm.restart),
+  "Vm.Restart": change(
+    "vm",
+    ({ vm }) => vm.restart,
+    ({ fields }) => ({ ...forced({ fields }), boot: fields.text("boot") }),
+  ),
   "Vm.Pause": change("vm", ({ vm }) => vm.pause),
   "Vm.Resume": change("vm", ({ vm }) => vm.resume),
   "Vm.Migrate": change("vm", ({ vm }) => vm.migrate, moved),

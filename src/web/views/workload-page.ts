@@ -90,6 +90,7 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
     ),
     canStartWithoutDisk: canStartWithoutDisk(workload),
     mayHaveScreen: isQemu && view.image !== "default",
+    mayHaveCd: isQemu && (view.image !== "default" || present.cdrom !== undefined),
     canAddDisk: isQemu,
     placement: placementOf(workload, events, nameOf),
     disks: disks.map(({ name, diskMib, isDetached }) => [

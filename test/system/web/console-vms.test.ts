@@ -215,7 +215,7 @@ step("creates a VM with a password and a key", async () => {
   expect(compareSync("open sesame", /\$2y\$10\$[./\w]{53}/.exec(seed)![0])).toBe(true);
 });
 
-step("is offered a live move only while the cluster would accept it", async () => {
+step("is offered a live move, also while a change is pending", async () => {
   await tab.press("Move");
   await tab.sees(/vm migrate web --to n\d --live/, "dialog");
   await tab.press("Cancel");
@@ -228,9 +228,7 @@ step("is offered a live move only while the cluster would accept it", async () =
   await tab.press("Change");
   await tab.closed();
   await tab.press("Move");
-  await tab.sees("gets other settings at its next start", "dialog");
-  expect(await tab.page.getByRole("radio", { name: /continues to run/ }).isDisabled()).toBe(true);
-  expect(await tab.page.locator("dialog .command").innerText()).toMatch(/vm migrate web --to n\d(?! --live)/);
+  await tab.sees(/vm migrate web --to n\d --live/, "dialog");
   await tab.press("Cancel");
   await n2.json(["vm", "set", "web", "--unset", "publish"]);
 });

@@ -1,4 +1,4 @@
-import { stopFlags, vmArgument, waitFlag } from "../../flags/arguments.ts";
+import { bootFlag, stopFlags, vmArgument, waitFlag } from "../../flags/arguments.ts";
 import { DaemonCommand } from "../../session/command.ts";
 import { vmChanged } from "../../views/vms/vm-view.ts";
 import { startWaitMs, waitForVm } from "../../../client/vms/vm-wait.ts";
@@ -14,15 +14,15 @@ export default class VmRestart extends DaemonCommand {
     "<%= config.bin %> vm restart web --force --wait",
   ];
   static override args = { name: vmArgument };
-  static override flags = { ...stopFlags, wait: waitFlag };
+  static override flags = { ...stopFlags, boot: bootFlag, wait: waitFlag };
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parse(VmRestart);
     const { name } = args;
-    const { force, grace: graceMs = 0, wait } = flags;
+    const { force, grace: graceMs = 0, boot = "", wait } = flags;
     const daemon = this.daemon(flags);
     const changed = await daemon.write((client, request, options) =>
-      client.vm.restart({ request, name, force, graceMs }, options),
+      client.vm.restart({ request, name, force, graceMs, boot }, options),
     );
     if (!wait) return this.print(flags, vmChanged(name, "will be restarted", changed));
     const seen = await waitForVm(this.waitingDaemon(flags, startWaitMs()), name, "running", changed);

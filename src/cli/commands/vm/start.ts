@@ -1,5 +1,5 @@
 import { Flags } from "@oclif/core";
-import { vmArgument, waitFlag } from "../../flags/arguments.ts";
+import { bootFlag, vmArgument, waitFlag } from "../../flags/arguments.ts";
 import { DaemonCommand } from "../../session/command.ts";
 import { damageWarning } from "../../../client/disks/damage-text.ts";
 import { vmChanged } from "../../views/vms/vm-view.ts";
@@ -22,6 +22,7 @@ export default class VmStart extends DaemonCommand {
       helpValue: "WORKER",
       dependsOn: ["accept-data-loss"],
     }),
+    boot: bootFlag,
     wait: waitFlag,
   };
 
@@ -29,9 +30,9 @@ export default class VmStart extends DaemonCommand {
     const { args, flags } = await this.parse(VmStart);
     const { name } = args;
     const daemon = this.daemon(flags);
-    const { from = "" } = flags;
+    const { from = "", boot = "" } = flags;
     const changed = await daemon.write((client, request, options) =>
-      client.vm.start({ request, name, acceptDataLoss: flags["accept-data-loss"], from }, options),
+      client.vm.start({ request, name, acceptDataLoss: flags["accept-data-loss"], from, boot }, options),
     );
     const isUnchanged = notifyIfUnchanged(daemon, name, changed);
     // Print which copy the VM starts from before waiting, because the wait may fail.

@@ -78,12 +78,12 @@ export type VmCommand =
    * Starts the VM. With `again`, the restart policy asks for the start; it applies only if this generation has ended
    * and is still the latest. With `startup`, the leader asks for it in the startup that began at this entry.
    */
-  | { readonly kind: "vm-start"; readonly name: Name; readonly again?: StartAgain; readonly startup?: number }
+  | ({ readonly kind: "vm-start"; readonly name: Name; readonly again?: StartAgain; readonly startup?: number } & Boot)
   | StopCommand
   | { readonly kind: "vm-pause"; readonly name: Name }
   | { readonly kind: "vm-resume"; readonly name: Name }
   /** Stops the process as `vm-stop` does, then starts a new one. */
-  | { readonly kind: "vm-restart"; readonly name: Name; readonly force: boolean; readonly graceMs?: number }
+  | ({ readonly kind: "vm-restart"; readonly name: Name; readonly force: boolean; readonly graceMs?: number } & Boot)
   /** With `uuid`, another VM of this name is not deleted. */
   | { readonly kind: "vm-delete"; readonly name: Name; readonly uuid?: string }
   /** Changes settings of the VM. Those that are absent do not change. */
@@ -601,3 +601,8 @@ export interface Refusal {
  * number is part of the replicated state, so all members must use the same one.
  */
 export const sessionWindow = 1_024;
+
+/** With `boot`, this one start uses the CD instead of the disk. */
+export interface Boot {
+  readonly boot?: "cdrom";
+}

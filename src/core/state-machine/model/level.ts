@@ -395,6 +395,8 @@ export const levels: Readonly<Record<number, Level>> = {
       "backup-report.failedTest",
       "envelope.expected",
       "access.part",
+      "vm-start.boot",
+      "vm-restart.boot",
     ],
     tables: ["node-address"],
     entryKinds: [],
@@ -445,6 +447,9 @@ export const catalogueLevel = 10;
 
 /** From this level on, every node can restore an archive of format 3, whose pieces are packed with zstd. */
 export const zstdLevel = 10;
+
+/** From this level on, a VM with pending settings can migrate live. */
+export const pendingMoveLevel = 10;
 
 /** From this level on, a restored VM names the VMs from whose backups it descends. */
 export const ancestryLevel = 10;

@@ -287,6 +287,8 @@ export interface VmRecord {
    * running.
    */
   readonly freshFrom?: number;
+  /** The generation whose process boots from the CD (`cd-boot.ts`). */
+  readonly cdGeneration?: number;
   /** The move to another worker that is in progress (`migration.ts`). */
   readonly migration?: Migration;
   /** Generation that continues with a process that arrived by live migration (`live-migration.ts`). */

@@ -11,6 +11,8 @@ export const settingsWordings = {
     `${transitionText(vm, observed, desired)}; its CPUs and memory can be changed when it runs or has stopped`,
   "vm-not-stopped": (vm: string, observed: string, desired: string) =>
     `${transitionText(vm, observed, desired, "stopped")}; only a stopped VM can be renamed`,
+  "vm-without-cd": (vm: string) => `${titleOf(vm)} has no CD to boot from; insert one with \`vm set --cdrom\``,
+  "vm-not-off-for-cd": (vm: string) => `${titleOf(vm)} is not stopped; restart it to boot from its CD`,
   "vm-without-iso": (vm: string) => `${titleOf(vm)} has no ISO image`,
   "vm-only-with-iso": (vm: string) => `${titleOf(vm)} has no disk, and boots only from its ISO image`,
   "iso-in-use": (vm: string) => `${titleOf(vm)} has a process; its ISO image can be removed when it has stopped`,

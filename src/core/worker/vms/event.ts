@@ -278,6 +278,8 @@ export type Request =
       readonly generation: number;
       readonly leaseUntilMs: number | undefined;
       readonly incoming: Incoming;
+      /** The firmware boots the CD, and the guest counts as up at once. */
+      readonly bootsCd?: true;
       /** Prepare a freezer for the process, if the machine has one. */
       readonly withFreezer?: true;
       /** The guest waits for the link with the copy of this row, or for `unlink-copy`. */

@@ -13,6 +13,7 @@ import { endVm } from "./vm-end.ts";
 import { reportHealth, reportVm } from "./vm-report.ts";
 import { log, request, sleep, workBeside, workOn } from "./work.ts";
 import type { ProcessWatch, Process, Steps, Worker } from "./worker.ts";
+import { bootsFromCd } from "../../state-machine/decisions/vms/cd-boot.ts";
 import { isInFreezer } from "./freezer-state.ts";
 
 /** Maximum number of characters of the reason in a report. */
@@ -67,6 +68,7 @@ function* conclude(worker: Worker, read: VmRecord, failure: string | null): Step
   }
   const running = worker.processes.get(vm.uuid);
   if (failure === null || running === undefined || restartDelayMs({ ...vm, observed: "failed" }) === null) return;
+  if (bootsFromCd(vm)) return;
   const bootEndMs = running.launchedMs + (vm.spec.bootDeadlineMs ?? worker.options.bootDeadlineMs);
   if (running.wasHealthy !== true && worker.nowMs < bootEndMs) return;
   workOn(worker, name, () => endUnhealthy(worker, vm, running, failure));

@@ -14,6 +14,7 @@
 import { isTask } from "../../state-machine/model/vms/task-state.ts";
 import { noDeadlineMs } from "../../../base/time-limits.ts";
 import { type LiveMigratingVm, movesToCopy } from "../../state-machine/decisions/migrations/live-migration.ts";
+import { bootsFromCd } from "../../state-machine/decisions/vms/cd-boot.ts";
 import { pinningOf } from "../../state-machine/model/vms/pinning.ts";
 import { isStartBlocked } from "../../state-machine/state/former-disks.ts";
 import { isSuperseded, latestOf } from "../../state-machine/state/vm-mismatch.ts";
@@ -167,6 +168,7 @@ function* startProcess(
       leaseUntilMs,
       incoming,
       ...storage,
+      ...(bootsFromCd(vm) && { bootsCd: true }),
       ...(!hasNoDeadline && getsFreezer(worker, vm) && { withFreezer: true }),
     });
     const freezer = hasFreezer === true ? newFreezer() : undefined;

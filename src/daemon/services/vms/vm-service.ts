@@ -4,7 +4,7 @@ import { UserError } from "../../../base/errors.ts";
 import { either, flag, withFlags } from "../../../base/flagged-text.ts";
 import { randomUUID } from "node:crypto";
 import { findImage } from "../../../core/state-machine/decisions/vms/image.ts";
-import type { VmAnswered, VmCommand } from "../../../core/state-machine/model/commands.ts";
+import type { Boot, VmAnswered, VmCommand } from "../../../core/state-machine/model/commands.ts";
 import { ranUnderFormerLease } from "../../../core/state-machine/decisions/failover/lease.ts";
 import { type MigrationPlan, planMigration } from "../../../core/state-machine/decisions/migrations/migration-plan.ts";
 import { parseName, parseWorkload } from "../../../core/state-machine/model/names.ts";
@@ -188,9 +188,21 @@ async function startVm(parts: VmServiceParts, request: VmNameRequest, context: C
     throw new UserError("INVALID_ARGUMENT", "only a start that accepts the loss of data can name a copy", {
       next: either(withFlags`Add ${flag("accept-data-loss")}`, withFlags`leave out ${flag("from")}`),
     });
+  const boot = bootOf(request);
+  // The volume is given up by an entry of its own, which a refused start would leave behind.
+  if (boot.boot !== undefined && request.acceptDataLoss)
+    throw new UserError("INVALID_ARGUMENT", "a start that accepts the loss of data cannot boot the CD", {
+      next: withFlags`Start the VM without ${flag("boot")}, and then restart it from the CD.`,
+    });
   const dataNote = request.acceptDataLoss ? await giveUpVolume(parts, request, context) : "";
-  const command = { kind: "vm-start", name: parseWorkload("vm", request.name) } as const;
+  const command = { kind: "vm-start", name: parseWorkload("vm", request.name), ...boot } as const;
   return { ...(await changeVm(parts, request, command, context)), dataNote };
+}
+
+function bootOf({ boot }: { readonly boot: string }): Boot {
+  if (boot === "") return {};
+  if (boot === "cdrom") return { boot };
+  throw new UserError("INVALID_ARGUMENT", "the device to boot from is not known", { next: 'Give "cdrom", or none.' });
 }
 
 async function migrateVm(
@@ -274,7 +286,8 @@ export function vmService(parts: VmServiceParts): Omit<ServiceHandlers["vm"], "u
     create: (request, context) => createVm(parts, request, context),
     start: (request, context) => startVm(parts, request, context),
     stop: (request, context) => changeVm(parts, request, { kind: "vm-stop", ...stopOf("vm", request) }, context),
-    restart: (request, context) => changeVm(parts, request, { kind: "vm-restart", ...stopOf("vm", request) }, context),
+    restart: (request, context) =>
+      changeVm(parts, request, { kind: "vm-restart", ...stopOf("vm", request), ...bootOf(request) }, context),
     migrate: (request, context) => migrateVm(parts, request, context),
     planMigrate: ({ name }, context) => planMigrate(parts, nameOf(name), context),
     set: (request, context) => setVm(parts, request, context),

@@ -100,7 +100,7 @@ const start = (acceptDataLoss: boolean, namesCopy = false): Row => ({
   ...(namesCopy ? { purpose: "newest data" } : { hasNoAim: true }),
   give: ({ daemon, request, aim }) =>
     daemon.vm.start(
-      { request, name, acceptDataLoss, from: namesCopy ? aim.member.name : "", uuid: "", expected: null },
+      { request, name, acceptDataLoss, from: namesCopy ? aim.member.name : "", uuid: "", expected: null, boot: "" },
       context,
     ),
   means: (day) => runsOnLiving(day) || (!acceptDataLoss && waitsForVictim(day)),
@@ -205,7 +205,7 @@ export const rows: Readonly<Record<string, Row>> = {
   "vm restart db": {
     hasNoAim: true,
     give: ({ daemon, request }) =>
-      daemon.vm.restart({ request, name, force: true, graceMs: 0, expected: null }, context),
+      daemon.vm.restart({ request, name, force: true, graceMs: 0, expected: null, boot: "" }, context),
     means: (day) => runsOnLiving(day) || waitsForVictim(day),
   },
   "vm set db --replicas 1": {
@@ -225,7 +225,7 @@ export const rows: Readonly<Record<string, Row>> = {
     hasNoAim: true,
     purpose: "all data",
     give: ({ daemon, request }) =>
-      daemon.vm.delete({ request, name, acceptDataLoss: false, from: "", uuid: "", expected: null }, context),
+      daemon.vm.delete({ request, name, acceptDataLoss: false, from: "", uuid: "", expected: null, boot: "" }, context),
     means: ({ vm }) => vm === undefined,
   },
 };

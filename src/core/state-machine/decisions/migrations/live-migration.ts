@@ -18,12 +18,19 @@ import { unreachable } from "../../../../base/assert.ts";
 import type { VmCommand } from "../../model/commands.ts";
 import { accept, isRefusal, refuse, type Decision, type Refused } from "../../model/decision.ts";
 import { recordVmEvent } from "../../state/events.ts";
-import { firstBootLevel, levelOf, liveCopyLevel, networkLevel } from "../../model/level.ts";
+import { firstBootLevel, levelOf, liveCopyLevel, networkLevel, pendingMoveLevel } from "../../model/level.ts";
 import { withFirstBootSettings } from "../../model/vms/vm-size.ts";
 import { isExpired } from "../failover/lease.ts";
 import type { Migration, NodeId, VmRecord, WorkerRecord } from "../../model/records.ts";
+import { keepingCdBoot } from "../vms/cd-boot.ts";
 import { continuationProblem } from "../vms/processor.ts";
-import { placeElsewhere, placeUnopposed, type Objection, type Placed } from "../placement/placement.ts";
+import {
+  placeElsewhere,
+  placeUnopposed,
+  unfitForSettings,
+  type Objection,
+  type Placed,
+} from "../placement/placement.ts";
 import { usesWorker } from "../../model/vms/worker-resources.ts";
 import { copyInSync } from "../../state/query.ts";
 import type { ReplicatedState } from "../../state/state.ts";
@@ -122,14 +129,20 @@ function decideBegin(state: ReplicatedState, command: Command<"vm-carry">, index
   return accept(answerFor(record, true), { table: "vm", key: name, record }, ...writes);
 }
 
-/** Places a running guest on a worker whose QEMU and processor can continue it. */
+/**
+ * Places a running guest on a worker whose QEMU and processor can continue it. The placement checks the settings of its
+ * next start, so the worker must also be fit for those that the guest has.
+ */
 function placeGuest(state: ReplicatedState, vm: VmRecord, { name, to, guest }: Command<"vm-carry">): Placed {
   const placed = placeElsewhere(state, vm, to);
-  if (isRefusal(placed) || guest === undefined) return placed;
+  if (isRefusal(placed)) return placed;
   const source = state.workers.get(vm.owner);
-  if (guest?.generation !== vm.generation)
+  if (guest !== undefined && guest?.generation !== vm.generation)
     return refuse("WRONG_STATE", "guest-unknown", name, source?.name ?? vm.owner);
-  const objection: Objection = ({ qemu }) => continuationProblem(levelOf(state), guest, source?.qemu, qemu);
+  const hasOtherSettings = vm.next?.settings !== undefined && levelOf(state) >= pendingMoveLevel;
+  const objection: Objection = (worker) =>
+    (hasOtherSettings ? unfitForSettings(state, worker, vm.spec) : null) ??
+    (guest === undefined ? null : continuationProblem(levelOf(state), guest, source?.qemu, worker.qemu));
   const target = state.workers.get(placed.placement.node) as WorkerRecord;
   const problem = objection(target);
   if (problem === null) return placed;
@@ -147,6 +160,7 @@ function obstacleOf(vm: VmRecord, { disk }: Command<"vm-carry">, level: number):
     return phrase("bridge-without-live-move", spec.network.bridge);
   if (wantsReplica(spec) && level < liveCopyLevel) return phrase("copies-without-live-move");
   if (usesWorker(spec)) return phrase("resources-without-live-move");
+  if (level >= pendingMoveLevel) return null;
   if (next?.settings !== undefined) return phrase("settings-without-live-move");
   if (next !== undefined) return phrase("size-without-live-move");
   return null;
@@ -170,17 +184,19 @@ function migratingVmOf(
 function decideHandOver(state: ReplicatedState, command: Command<"vm-hand-over">, index: number): Decision {
   const vm = migratingVmOf(state, command);
   if (isRefusal(vm)) return vm;
-  const { migration, ...rest } = vm;
+  const { migration, ...rest } = keepingCdBoot(vm);
   if (vm.generation !== command.generation || migration.to !== command.node) {
     return refuse("CONFLICT", "move-differs", command.name, vm.generation, migration.to);
   }
   if (isExpired(state, command.node)) return refuse("WRONG_STATE", "lease-expired", command.node);
   if (hasLostCopy(state, vm)) return refuse("CONFLICT", "copy-changed", command.name, migration.sinceIndex);
   const generation = vm.generation + 1;
-  const { addresses } = vm;
+  const { addresses, next } = vm;
   const record: VmRecord = {
     ...rest,
     ...(addresses === undefined ? {} : { addresses: { ...addresses, generation } }),
+    // The process of the new generation still has the present settings.
+    ...(next !== undefined && levelOf(state) >= pendingMoveLevel && { next: { ...next, generation } }),
     owner: migration.to,
     placement: migration.placement ?? vm.placement,
     generation,

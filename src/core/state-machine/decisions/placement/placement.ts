@@ -320,6 +320,11 @@ function unfitReason(state: ReplicatedState, worker: WorkerRecord, wanted: VmSpe
   );
 }
 
+/** Returns why a worker cannot run a VM with these settings, whatever its size, or null. */
+export function unfitForSettings(state: ReplicatedState, worker: WorkerRecord, spec: VmSpec): Phrase | null {
+  return unfitReason(state, worker, { ...spec, cpus: 0, memoryMib: 0, diskMib: 0 });
+}
+
 /** A test guest may enter a worker that an operator has emptied, and has named for the validation. */
 function admitsTestGuest(state: ReplicatedState, worker: WorkerRecord, { validation }: VmSpec): boolean {
   if (validation === undefined || runningValidation(state)?.worker !== worker.node) return false;

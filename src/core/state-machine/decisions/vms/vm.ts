@@ -10,6 +10,7 @@
 import { present } from "../../../../base/assert.ts";
 import type { VmCommand, VmCreated } from "../../model/commands.ts";
 import { accept, isRefusal, refuse, type Decision, type Refused } from "../../model/decision.ts";
+import { keepingCdBoot, withCdBoot } from "./cd-boot.ts";
 import { pinImage } from "./image.ts";
 import { withNewDisks } from "../disks/disk-addition.ts";
 import { answerFor, noSuchVm } from "./vm-answer.ts";
@@ -99,10 +100,13 @@ export function decideStart(state: ReplicatedState, command: Command<"vm-start">
   if (again !== undefined && (again.uuid !== vm.uuid || again.generation !== vm.generation || !hasEnded(vm))) {
     return refuse("CONFLICT", "vm-changed-since-end", command.name);
   }
+  const isOff = hasEnded(vm) || (vm.desired === "stopped" && vm.observedGeneration === vm.generation);
+  if (command.boot !== undefined && !isOff) return refuse("WRONG_STATE", "vm-not-off-for-cd", command.name);
   if (vm.desired === "running" && !hasEnded(vm)) return unchanged(vm);
-  const problem = startProblem(state, vm);
-  if (problem !== null) return problem;
-  return changeDesired(again === undefined ? vm : { ...vm, attempts: again.attempt }, "running", index, {
+  const resumed = vm.desired === "paused" && !isOff ? keepingCdBoot(vm) : vm;
+  const started = startProblem(state, vm) ?? (command.boot === undefined ? resumed : withCdBoot(state, vm));
+  if (isRefusal(started)) return started;
+  return changeDesired(again === undefined ? started : { ...started, attempts: again.attempt }, "running", index, {
     force: false,
     keepAttempts: again !== undefined,
   });
@@ -149,7 +153,7 @@ export function decidePause(state: ReplicatedState, command: Command<"vm-pause">
   if (vm.desired === "stopped" || hasEnded(vm)) return refuse("WRONG_STATE", "vm-not-running", command.name, "paused");
   if (vm.spec.driver === "runner") return refuse("WRONG_STATE", "vm-of-runner", command.name);
   if (vm.migration?.live === true) return refuse("CONFLICT", "vm-moving-live", command.name);
-  return vm.desired === "paused" ? unchanged(vm) : changeDesired(vm, "paused", index);
+  return vm.desired === "paused" ? unchanged(vm) : changeDesired(keepingCdBoot(vm), "paused", index);
 }
 
 /** Decides a resume. A VM that ended while it was paused is not started, because the user does not expect that. */
@@ -158,7 +162,7 @@ export function decideResume(state: ReplicatedState, command: Command<"vm-resume
   if (isRefusal(vm)) return vm;
   if (vm.waiting !== undefined) return waits(vm, "resumed");
   if (vm.desired === "stopped" || hasEnded(vm)) return refuse("WRONG_STATE", "vm-not-running", command.name, "resumed");
-  return vm.desired === "running" ? unchanged(vm) : changeDesired(vm, "running", index);
+  return vm.desired === "running" ? unchanged(vm) : changeDesired(keepingCdBoot(vm), "running", index);
 }
 
 /**
@@ -169,8 +173,9 @@ export function decideRestart(state: ReplicatedState, command: Command<"vm-resta
   const vm = livingVm(state, command.name, "restarted");
   if (isRefusal(vm)) return vm;
   const problem = vm.waiting === undefined ? startProblem(state, vm) : waits(vm, "restarted");
-  if (problem !== null) return problem;
-  return changeDesired({ ...vm, freshFrom: vm.generation + 1 }, "running", index, command);
+  const started = problem ?? (command.boot === undefined ? vm : withCdBoot(state, vm));
+  if (isRefusal(started)) return started;
+  return changeDesired({ ...started, freshFrom: vm.generation + 1 }, "running", index, command);
 }
 
 /** Decides a deletion. The record stays until the driver has reported the deletion (row P7). */

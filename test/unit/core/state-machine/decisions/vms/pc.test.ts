@@ -9,9 +9,10 @@ import {
   relocationsOf,
   usedMib,
 } from "../../../../../../src/core/state-machine/model/disks/volume-layout.ts";
+import { bootsFromCd } from "../../../../../../src/core/state-machine/decisions/vms/cd-boot.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { withKeptVariables } from "../../../../../../src/daemon/services/vms/vm-service.ts";
-import { StateLog, name, worker } from "../../state-log.ts";
+import { StateLog, name, report, worker } from "../../state-log.ts";
 
 const qemu = {
   version: "7.2.0",
@@ -115,4 +116,37 @@ test("each setting of the preset for Windows can be replaced", () => {
     hyperv: true,
     clock: "local",
   });
+});
+
+test("a start from the CD needs a CD and level 10, and lasts as long as its process", () => {
+  const pc = { name: name("pc") };
+  const start = { kind: "vm-start", ...pc, boot: "cdrom" } as const;
+  const restart = { kind: "vm-restart", ...pc, force: true } as const;
+  const former = cluster(undefined, 9);
+  former.accept(creation({}));
+  expect(former.refuse(start)).toContain("boot");
+
+  const log = cluster(undefined, 10);
+  const vm = () => getVm(log.state, "pc")!;
+  const says = (observed: "running" | "paused" | "failed", more = {}) =>
+    log.accept(report("pc", observed, vm().generation, { node: "n1", ...more }));
+  log.accept(creation({ image: "modern" }));
+  expect(log.refuse(start)).toContain("has no CD to boot from");
+  log.accept(change({ cdrom: "cd" }));
+  log.accept(start);
+  says("running");
+  expect(log.refuse(start)).toContain("is not stopped");
+  for (const kind of ["vm-resume", "vm-start"] as const) {
+    log.accept({ kind: "vm-pause", ...pc });
+    says("paused");
+    log.accept({ kind, ...pc });
+    says("running");
+    expect(bootsFromCd(vm())).toBe(true);
+  }
+  says("failed", { interrupted: true, exit: { how: "guest-reset", code: null, signal: null } });
+  expect(bootsFromCd(vm())).toBe(false);
+  log.accept({ ...restart, boot: "cdrom" });
+  expect(bootsFromCd(vm())).toBe(true);
+  log.accept(restart);
+  expect(bootsFromCd(vm())).toBe(false);
 });

@@ -3,14 +3,14 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Command, VmSettings } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { healthOf } from "../../../../../../src/core/state-machine/model/vms/health.ts";
-import { firstBootLevel, patchLevel } from "../../../../../../src/core/state-machine/model/level.ts";
+import { firstBootLevel, patchLevel, pendingMoveLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import type {
   HealthCheck,
   PublishedPort,
   SpecPatch,
   VmRecord,
 } from "../../../../../../src/core/state-machine/model/records.ts";
-import { pendingSettings } from "../../../../../../src/core/state-machine/model/vms/vm-size.ts";
+import { describesProcess, pendingSettings } from "../../../../../../src/core/state-machine/model/vms/vm-size.ts";
 import { getVm } from "../../../../../../src/core/state-machine/state/query.ts";
 import { digest } from "../../../../../../src/core/state-machine/state/state.ts";
 import { create, StateLog, name, report, uuidFor, worker } from "../../state-log.ts";
@@ -185,4 +185,32 @@ test("fields that must stay, and everything below the level, are refused", () =>
   expect(log.refuse(set({ priority: 1 }))).toContain('"settings" is unknown');
   expect(log.refuse({ kind: "vm-set", name: name("service/api"), cpus: 1 })).toContain("INVALID_ARGUMENT");
   expect(log.refuse({ kind: "vm-set", name: name("web"), diskMib: 8 })).toContain("WRONG_STATE");
+});
+
+test("from level 10 on, a VM with pending settings moves live to a worker that can hold both, and they stay pending", () => {
+  begin(pendingMoveLevel);
+  const bridged = (node: string, memoryMib: number, bridges: readonly string[]) =>
+    log.accept({ ...worker(node, { drivers: ["qemu"], cpus: 8, memoryMib }), bridges } as Command);
+  bridged("n2", 1_000, ["br9"]);
+  bridged("n3", 150, ["br0"]);
+  log.accept(set({ publish: null, ...onBridge, memoryMib: 200 }));
+  const carry = (to?: string) => ({ kind: "vm-carry", name: name("web"), ...(to && { to }) }) as const;
+  expect(log.refuse(carry("n2"))).toContain("has no bridge br0");
+  expect(log.refuse(carry("n3"))).toMatch(/^NO_CAPACITY/);
+  restart();
+  says("running");
+  log.accept(set({ nics: null, memoryMib: 100 }));
+  expect(log.refuse(carry("n2"))).toContain("has no bridge br0");
+  expect(log.refuse(carry("n3"))).toMatch(/^NO_CAPACITY/);
+  bridged("n3", 200, ["br0"]);
+  log.accept(carry());
+  const { uuid, generation, migration } = vm();
+  log.accept({ kind: "vm-hand-over", name: name("web"), uuid, generation, node: "n3", move: migration!.sinceIndex });
+  log.accept(report("web", "running", generation + 1, { node: "n3" }));
+  expect(vm()).toMatchObject({ owner: "n3", spec: { ...onBridge, memoryMib: 200 } });
+  expect(pendingSettings(vm())).toEqual(expect.arrayContaining(["memory", "network"]));
+  expect(describesProcess(vm(), generation + 1)).toBe(true);
+  restart();
+  log.accept(report("web", "running", vm().generation, { node: "n3" }));
+  expect([vm().spec.memoryMib, vm().next]).toEqual([100, undefined]);
 });
