@@ -28,7 +28,8 @@ export function isParsed(text: string): boolean {
 
 /** Returns the syntax of `text`, or undefined if the build has not parsed it. */
 export function parsedModules(text: string): readonly Module[] | undefined {
-  if (isParsed(text) && !inUse.has(text)) inUse.set(text, deserialize(own!.get(text)!) as readonly Module[]);
+  const stored = isParsed(text) && !inUse.has(text) ? own?.get(text) : undefined;
+  if (stored !== undefined) inUse.set(text, deserialize(stored) as readonly Module[]);
   return inUse.get(text);
 }
 
