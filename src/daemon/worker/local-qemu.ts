@@ -11,6 +11,8 @@ import {
   machineExtras,
   type WorkerQemu,
 } from "../../core/state-machine/model/vms/qemu-record.ts";
+import { wantsReplica } from "../../core/state-machine/model/disks/volume-record.ts";
+import { levelOf, zeroTrimLevel } from "../../core/state-machine/model/level.ts";
 import { GrowingPauses } from "../../base/backoff.ts";
 import type { VmSpec } from "../../core/state-machine/model/records.ts";
 import { getVm } from "../../core/state-machine/state/query.ts";
@@ -54,7 +56,11 @@ export class LocalQemu {
 
   /** Returns the extras that a process may have. The target of a live migration (`waits`) gets those of the source. */
   extrasFor(spec: VmSpec, isIncoming: boolean): readonly MachineExtra[] {
-    return isIncoming ? (getVm(this.#options.state(), spec.name)?.migration?.extras ?? []) : machineExtras;
+    const state = this.#options.state();
+    if (isIncoming) return getVm(state, spec.name)?.migration?.extras ?? [];
+    // Windows trims only with UNMAP, so a disk with one copy keeps that.
+    const trimsByZeros = spec.diskBus === "scsi" && wantsReplica(spec) && levelOf(state) >= zeroTrimLevel;
+    return machineExtras.filter((extra) => extra !== "zero-trim" || trimsByZeros);
   }
 
   /** Returns the processor model for a process. The target of a live migration (`waits`) gets that of the source. */

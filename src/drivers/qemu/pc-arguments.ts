@@ -30,6 +30,7 @@ export function pcArguments(
     ...(pc.clock === "local" ? ["-rtc", "base=localtime,driftfix=slew"] : []),
     ...(extras.includes("tablet") ? tablet : []),
     ...(extras.includes("balloon") ? balloon : []),
+    ...(extras.includes("zero-trim") ? zeroTrim : []),
     ...(extras.includes("cdrom") ? cdArguments(cd, bootsCd ? "0" : "3") : []),
   ];
 }
@@ -41,6 +42,7 @@ export function extrasIn(argv: readonly string[]): readonly MachineExtra[] {
     cdrom: /^ide-cd,id=cdrom,/,
     tablet: /^usb-tablet,/,
     vhost: /^tap,.*,vhost=on$/,
+    "zero-trim": /^scsi-hd\.max_unmap_size=0$/,
   };
   const extras = Object.keys(patterns) as readonly MachineExtra[];
   return extras.filter((extra) => argv.some((word) => patterns[extra].test(word)));
@@ -79,6 +81,9 @@ const tablet = ["-device", "qemu-xhci,id=usb,addr=0x18,p2=1,p3=0", "-device", "u
 
 /** The guest reports the pages that it has freed, and the worker takes them back. */
 const balloon = ["-device", "virtio-balloon-pci,addr=0x19,free-page-reporting=on"];
+
+/** Linux then trims with WRITE SAME, which `quorum` passes to both copies. This also holds for disks that come later. */
+const zeroTrim = ["-global", "scsi-hd.max_unmap_size=0"];
 
 function cdArguments(filename: string | null, bootindex: string): readonly string[] {
   const device = { id: cdDrive.id, bus: "ide.1", bootindex, ...(filename !== null && { drive: cdDrive.node }) };

@@ -1,12 +1,12 @@
 /** What belongs to one start of a real guest: a boot from its CD, and the settings with which it began (rows X9, V5). */
 
-import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { lackingPackages } from "../../../src/drivers/qemu/qemu-description.ts";
 import { bootDisk, bootIso } from "../support/boot-disk.ts";
 import { type Cluster, steadyVms } from "../support/cluster.ts";
+import { efiPrograms, efiVolume } from "../support/efi-volume.ts";
 import { eventually } from "../support/eventually.ts";
 import { processesIn } from "../support/own-processes.ts";
 import { expectRefusal } from "../support/program.ts";
@@ -18,8 +18,7 @@ const waitMs = 90_000;
 const waits = "--wait --timeout 90s";
 let cluster: Cluster;
 
-const reason =
-  missingForQemu("grub-mkimage", "mformat", "mcopy") ?? lackingPackages().map((it) => `${it} is not installed`)[0];
+const reason = missingForQemu(...efiPrograms) ?? lackingPackages().map((it) => `${it} is not installed`)[0];
 if (reason !== undefined) process.stdout.write(`no VM boots from a CD: ${reason}\n`);
 
 const json = (line: string) => cluster.node("n1").json(line.split(" "));
@@ -27,15 +26,6 @@ const json = (line: string) => cluster.node("n1").json(line.split(" "));
 async function importImage(name: string, content: Buffer, ready = "FROM-DISK"): Promise<void> {
   writeFileSync(join(run.directory, name), content);
   await json(`image import ${join(run.directory, name)} --name ${name} --memory 32 --ready ${ready}`);
-}
-
-/** Returns a FAT file system with a GRUB for UEFI that prints this text. */
-function efiVolume(text: string): Buffer {
-  const tool = (line: string) => execFileSync("sh", ["-c", line], { cwd: run.directory });
-  writeFileSync(join(run.directory, "grub.cfg"), `echo ${text}\n`);
-  tool("mkdir -p efi/boot && grub-mkimage -O x86_64-efi -p / -c grub.cfg -o efi/boot/bootx64.efi echo");
-  tool("mformat -C -f 1440 -i fat.raw :: && mcopy -s -i fat.raw efi ::");
-  return readFileSync(join(run.directory, "fat.raw"));
 }
 
 /** The catalogue of `bootIso`, with UEFI as its platform, and the volume in the place of the boot loader. */
@@ -101,8 +91,8 @@ describe.skipIf(reason !== undefined)("one start of a guest", () => {
   });
 
   test("UEFI boots the CD once, although its variables name the disk", async () => {
-    await importImage("efi-system", efiVolume("FROM-DISK"));
-    await importImage("efi-rescue", efiIso(efiVolume("FROM-CD")));
+    await importImage("efi-system", efiVolume(run.directory, "echo FROM-DISK"));
+    await importImage("efi-rescue", efiIso(efiVolume(run.directory, "echo FROM-CD")));
     await json(`vm create uefi --image efi-system --firmware uefi --memory 128 --offline --cdrom efi-rescue ${waits}`);
     expect(await booted("uefi")).toBe("DISK");
     await json(`vm restart uefi --boot cdrom --force ${waits}`);

@@ -451,6 +451,9 @@ export const zstdLevel = 10;
 /** From this level on, a VM with pending settings can migrate live. */
 export const pendingMoveLevel = 10;
 
+/** From this level on, a guest with SCSI disks and a replica has the extra `zero-trim` (`qemu-record.ts`). */
+export const zeroTrimLevel = 10;
+
 /** From this level on, a restored VM names the VMs from whose backups it descends. */
 export const ancestryLevel = 10;
 

@@ -43,9 +43,10 @@ export type PcPackage = (typeof pcPackages)[number];
 
 /**
  * Parts of a machine that no setting asks for. A guest gets them if it starts from level 6 on. The target of a live
- * migration must have the same ones as the source.
+ * migration must have the same ones as the source. With `zero-trim`, from level 10 on, SCSI disks make the guest trim
+ * by writing zeros, because a discard reaches neither copy of a disk with a replica.
  */
-export const machineExtras = ["balloon", "cdrom", "tablet", "vhost"] as const;
+export const machineExtras = ["balloon", "cdrom", "tablet", "vhost", "zero-trim"] as const;
 export type MachineExtra = (typeof machineExtras)[number];
 
 /** The model that has all features of the worker's processor, or all that QEMU can emulate. */
