@@ -43,6 +43,7 @@ import { Watchdog } from "./supervision/watchdog.ts";
 import { findVmProcess, isRunning, processState, recognize, signalVm } from "./vm-process.ts";
 import { kindOf, titleOf } from "../base/workload-name.ts";
 import { makeVolumeDirectory, unlessStalled } from "./disks/volumes/volume-directory.ts";
+import { notePrepared } from "./disks/copies/stamp-file.ts";
 import { volumeOf } from "./disks/volumes/volume-choice.ts";
 import type { VolumeStore } from "./disks/volumes/volume-store.ts";
 import { withOrdinaryOomScore } from "../base/os/oom-score.ts";
@@ -127,6 +128,7 @@ class LocalDriver implements VmDriver {
     if (hasFile && incoming === "memory-and-disk")
       await grant(dir, join(volumeDirectory(dir), arrivingVolume), "write");
     else if (spec.diskMib > 0) await volume.grantAccess();
+    if (hasFile && incoming === "none") await notePrepared(dir).catch(ignore("disk-full", "absent"));
     const boot = presentBoot();
     const stored = { driver: this.name, name: spec.name, uuid, generation, pid: null, startTime: null, boot };
     await writeJson(dir, "identity.json", stored satisfies StoredIdentity);

@@ -2,7 +2,7 @@
 
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync, writeFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, beforeEach, expect, test } from "vitest";
 import { processState } from "../../src/drivers/vm-process.ts";
@@ -112,6 +112,15 @@ test("a repeated start, stop or delete calls the driver once and has a defined a
   await cluster.any.json(["vm", "delete", "twice", "--wait"]);
   expectRefusal(await cluster.any.cli(["vm", "delete", "twice"]), 3, "NOT_FOUND");
   expectRefusal(await cluster.any.cli(["vm", "start", "twice"]), 3, "NOT_FOUND");
+});
+
+// While a stamp says that the worker prepares the file, no later write counts as that of another program.
+test("the stamp of a disk stops excusing writes before the guest begins", async () => {
+  await create("stamped", "--disk", "1", "--wait");
+  const { uuid, ownerName } = await cluster.vm("stamped");
+  const note = readFileSync(join(cluster.node(ownerName).dataDir, "vms", uuid, "disk.raw.stamp.json"), "utf8");
+  expect(JSON.parse(note)).toMatchObject({ uuid, file: { bytes: 2 ** 20 } });
+  expect(JSON.parse(note)).not.toHaveProperty("isStart");
 });
 
 test("a resumed VM keeps its process, a restarted one gets another, and any node can wait for its state", async () => {

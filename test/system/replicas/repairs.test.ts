@@ -332,7 +332,7 @@ describe.skipIf(lacksQemu)("with a replica", () => {
     await must("vm start db", ...waits);
     await isInSync();
     for (const name of ["n2", "n3"]) writeAt(diskOn(name), 6 * mib, "newer");
-    await until(() => !stampOn("n2").includes("isStart"), "the stamp has advanced under the guest");
+    await until(() => JSON.parse(stampOn("n2")).stamp.tick > 0, "the stamp has advanced under the guest");
     await turnOff(cluster.node("n2"));
     for (let at = 7 - differing; at < 7; at += 1) writeAt(diskOn("n2"), at * mib, "older");
     cutPower("n2");

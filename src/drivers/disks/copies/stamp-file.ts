@@ -13,7 +13,12 @@ import { join } from "node:path";
 import { assert } from "../../../base/assert.ts";
 import { ignore } from "../../../base/os/expected-errors.ts";
 import { SerialQueues } from "../../../base/serial-queue.ts";
-import type { FileFacts, StampedFile, StampNote } from "../../../core/state-machine/model/disks/stamp-note.ts";
+import {
+  type FileFacts,
+  type StampedFile,
+  type StampNote,
+  unsealed,
+} from "../../../core/state-machine/model/disks/stamp-note.ts";
 import { writeWhole } from "../../../base/os/whole-file.ts";
 import type { RunDir } from "../../driver.ts";
 import { bootDateMs, presentBoot } from "../../present-boot.ts";
@@ -88,6 +93,18 @@ export function noteOwnWrite(dir: RunDir): Promise<void> {
     const note = await readNote(dir);
     const file = await factsOf(dir);
     if (note?.file?.inode === file.inode && note.isSealed !== true) await writeNote(dir, { ...note, file });
+  });
+}
+
+/**
+ * Must follow the last change of the file before its guest starts. The guest writes both copies, so from now on a
+ * late write to only this one is suspect, also if the machine dies before the stamp advances.
+ */
+export function notePrepared(dir: RunDir): Promise<void> {
+  return queues.run(dir.path, async () => {
+    const note = await readNote(dir);
+    const file = await factsOf(dir);
+    if (note?.isStart === true && note.file?.inode === file.inode) await writeNote(dir, unsealed(note, file));
   });
 }
 
