@@ -1,12 +1,12 @@
 /** An operator's work with images and VMs: in a real browser, by HTTPS with a login, and by keyboard only. */
 
 import { createHash, randomBytes } from "node:crypto";
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { compareSync } from "bcryptjs";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { bootDisk, echoDisk } from "../support/boot-disk.ts";
+import { bootDisk, bootIso, echoDisk } from "../support/boot-disk.ts";
 import { patienceMs, startWebCommand, type Tab } from "../support/browser.ts";
 import { type ConsoleSite, type Login, useConsole } from "../support/console-cluster.ts";
 import { ImageServer } from "../support/image-server.ts";
@@ -246,6 +246,22 @@ step("clones it", async () => {
   await tab.press("Dismiss: Clone of web");
   await tab.go("Timeline");
   await tab.sees("The request to read the disk of web for a backup or a clone has succeeded", "[role=option]");
+});
+
+step("boots it from a CD, if it has one", async () => {
+  await tab.find("web");
+  await tab.choose("More", "Boot from CD…");
+  await tick(tab, "Power off instead of a shutdown");
+  await tab.sees("blixard vm restart web --boot cdrom --force", "dialog");
+  await tab.press("Boot from CD");
+  await tab.sees("has no CD to boot from", "dialog");
+  writeFileSync(join(run.directory, "rescue.iso"), bootIso("FROM-CD "));
+  await n2.json(["image", "import", join(run.directory, "rescue.iso"), "--name", "rescue"]);
+  await n2.json(["vm", "set", "web", "--cdrom", "rescue"]);
+  await tab.press("Boot from CD");
+  await tab.closed();
+  const screen = async (): Promise<string> => (await n2.cli(["vm", "logs", "web"])).stdout;
+  await expect.poll(screen, { timeout: patienceMs }).toContain("FROM-CD");
 });
 
 step("is asked before a VM is powered off", async () => {
