@@ -15,6 +15,7 @@ export const benchmarks: ReadonlyMap<string, Benchmark> = new Map([
   ["fleet", { file: "fleet.ts", about: "50 daemons beside 10: at rest, with VMs, and when a quarter of them dies" }],
   ["backup-speed", { file: "backup-speed.ts", about: "a full backup and a restore, beside restic" }],
   ["backup-ways", { file: "backup-ways.ts", about: "backups and restores by TLS and S3, of running VMs, and clones" }],
+  ["comparison", { file: "comparison.ts", about: "the comparison of two copies after a failover" }],
   ["copy", { file: "replica.ts", about: "what a replica of a disk costs a guest" }],
   ["firewall", { file: "firewall.ts", about: "what 64 firewall rules cost the TCP throughput of a guest" }],
   ["events", { file: "event-costs.ts", about: "what a reboot, a restart, a move and a failover read and write" }],
