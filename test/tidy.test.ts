@@ -125,7 +125,18 @@ const folderRules: Readonly<Record<string, { uses: readonly string[]; types: rea
   },
   audit: { uses: ["trace", "transport", "checker/verify", "checker/tla", "monitoring/event-log"], types: [] },
   "cli/checks": {
-    uses: ["cli", "client", "client/backup", "checker/verify", "sim", "trace", "audit", "checker/tla", "web"],
+    uses: [
+      "cli",
+      "client",
+      "client/backup",
+      "client/settings",
+      "checker/verify",
+      "sim",
+      "trace",
+      "audit",
+      "checker/tla",
+      "web",
+    ],
     types: ["core/state-machine", "transport"],
   },
   "cli/commands": {

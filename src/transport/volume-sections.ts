@@ -1,6 +1,6 @@
 /**
  * `Vm.ReadDisk` and `Vm.ReadHeldDisk`: sections of a volume, from a worker to another one or to a command. They are
- * sent and received directly on HTTP/2 frames. With grpc-js, most of the time of a move would be spent on copies of the data.
+ * sent and received directly on HTTP/2 frames. With grpc-js, most of the time of a move would go to copies of the data.
  */
 
 import { status } from "@grpc/grpc-js";

@@ -1,6 +1,6 @@
 /**
- * The protocol between a program and its threads. A thread gets one task at a time. It sends any number of notes, such as
- * its progress, and then a result or an error. A `UserError` loses its class between threads, so it travels as data.
+ * The protocol between a program and its threads. A thread gets one task at a time. It sends any number of notes, such
+ * as its progress, and then a result or an error. A `UserError` loses its class between threads, so it travels as data.
  */
 
 import { parentPort, type Worker } from "node:worker_threads";

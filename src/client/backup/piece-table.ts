@@ -1,4 +1,4 @@
-/** The table of an archive (`archive-format.ts`). Long ranges of holes use no memory, nor file space from format 2 on. */
+/** The table of an archive (`archive-format.ts`). Long ranges of holes use no memory, nor space from format 2 on. */
 
 import { type ArchiveHead, type Entry, entryBytes, firstEntries, hashBytes } from "./archive-format.ts";
 

@@ -82,7 +82,7 @@ const tablet = ["-device", "qemu-xhci,id=usb,addr=0x18,p2=1,p3=0", "-device", "u
 /** The guest reports the pages that it has freed, and the worker takes them back. */
 const balloon = ["-device", "virtio-balloon-pci,addr=0x19,free-page-reporting=on"];
 
-/** Linux then trims with WRITE SAME, which `quorum` passes to both copies. This also holds for disks that come later. */
+/** Linux then trims with WRITE SAME, which `quorum` passes to both copies. It holds for later disks, too. */
 const zeroTrim = ["-global", "scsi-hd.max_unmap_size=0"];
 
 function cdArguments(filename: string | null, bootindex: string): readonly string[] {

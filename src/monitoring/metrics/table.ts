@@ -33,7 +33,7 @@ const groups = 1;
 /** Of larger clusters, only the members and workers with the largest values are reported. */
 export const peers = 100;
 const methods = 110;
-const streams = 25;
+const streams = 26;
 
 export const sections = {
   consensus: {

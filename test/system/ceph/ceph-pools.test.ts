@@ -112,8 +112,9 @@ set -o pipefail
 step("a cluster without such a pool runs no program of Ceph", async () => {
   const starting = TestCeph.start({ hasManager: true }).then((started) => (ceph = started));
   programDirectory(run.directory, "path");
-  for (const name of readdirSync("/usr/bin").filter((one) => !programs.includes(one)))
+  for (const name of readdirSync("/usr/bin").filter((one) => ![...programs, "node"].includes(one)))
     symlinkSync(join("/usr/bin", name), join(at("path"), name));
+  symlinkSync(process.execPath, join(at("path"), "node"));
   cluster = await run.cluster(0);
   for (const name of ["n1", "n2"]) {
     mkdirSync(at(`path-${name}`));

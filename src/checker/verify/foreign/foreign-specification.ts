@@ -20,7 +20,7 @@ import type { Formula } from "../invariants.ts";
 import { mistakeText, type ModelSource, openModel, type OpenModel, saidWhere } from "../model-source.ts";
 import { uncheckedEntries } from "../unchecked-entries.ts";
 import { attempt, EvaluationError } from "./attempt.ts";
-import type { JsonLine } from "./line-reader.ts";
+import type { JsonLine } from "./json-line.ts";
 import type { LoggedConstant } from "./log-mapping.ts";
 import { type JsonObject, JsonValues, RoundedNumber } from "./json-values.ts";
 import { type Claim, LineClaims, type StateClaim } from "./line-claims.ts";

@@ -9,7 +9,7 @@ import { TraceFault } from "../../../trace/fault.ts";
 import { LineFile } from "../../../trace/reading/line-file.ts";
 import { parseExactly } from "../exact-numbers.ts";
 import { isJsonObject, type JsonObject } from "./json-values.ts";
-import type { JsonLine } from "./line-reader.ts";
+import type { JsonLine } from "./json-line.ts";
 import type { LoggedConstant } from "./log-mapping.ts";
 
 export interface ItfTrace {

@@ -6,7 +6,7 @@ import { nearest } from "../../../base/nearest.ts";
 import type { NamedAction, NamedActions } from "../../tla/named-actions.ts";
 import type { Value } from "../../tla/values/values.ts";
 import { recordPart } from "../../tla/values/written-value.ts";
-import type { JsonLine } from "./line-reader.ts";
+import type { JsonLine } from "./json-line.ts";
 import { isJsonObject, type JsonObject, type JsonValues } from "./json-values.ts";
 
 /** A step is a step of `definition` with `args`, after which all of `state` is true. */

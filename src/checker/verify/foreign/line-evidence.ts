@@ -4,7 +4,7 @@ import { UserError } from "../../../base/errors.ts";
 import { TraceFault } from "../../../trace/fault.ts";
 import { FieldPath } from "./field-path.ts";
 import { type ReadingOptions, requiredField, UnknownOrder } from "./json-lines.ts";
-import type { JsonLine } from "./line-reader.ts";
+import type { JsonLine } from "./json-line.ts";
 import { mergeKeyOf } from "./merge-key.ts";
 
 export type Evidence =

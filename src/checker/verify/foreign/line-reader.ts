@@ -5,19 +5,11 @@ import { UserError } from "../../../base/errors.ts";
 import { TraceFault } from "../../../trace/fault.ts";
 import { FileBeginning, quoted } from "../../../trace/reading/file-forms.ts";
 import { LineFile } from "../../../trace/reading/line-file.ts";
-import type { SkippedLines, WrittenLine } from "../verdict.ts";
+import type { SkippedLines } from "../verdict.ts";
 import { isItf, readItf } from "./itf-trace.ts";
+import type { JsonLine } from "./json-line.ts";
 import { isJsonObject, type JsonObject } from "./json-values.ts";
 import { LineMapper, type LoggedConstant, type LogMapping } from "./log-mapping.ts";
-
-export interface JsonLine extends WrittenLine {
-  /** What the line says about its step. */
-  readonly fields: JsonObject;
-  /** The fields as the program has written them. Without a mapping, they are the same. */
-  readonly logged: JsonObject;
-  /** True if the line is known to give the initial state. */
-  readonly isInitial?: boolean;
-}
 
 export class LineReader {
   readonly path: string;

@@ -6,7 +6,7 @@ import { TraceFault } from "../../../trace/fault.ts";
 import { contextLines } from "../explanations/examination.ts";
 import type { ReadingOptions } from "./json-lines.ts";
 import { nodeOf } from "./line-evidence.ts";
-import type { JsonLine } from "./line-reader.ts";
+import type { JsonLine } from "./json-line.ts";
 import { beginning, type LaneLine, type LineOrder, OrderSearch } from "./order-search.ts";
 import { originalOf } from "./run-files.ts";
 import type { RunSteps, TakenLine } from "./run-steps.ts";

@@ -15,7 +15,7 @@ import { type Judgement, noState, nowhere, refusal, stepText, unevaluated, viola
 import type { ForeignSpecification } from "./foreign-specification.ts";
 import type { LinesRead, ReadingOptions } from "./json-lines.ts";
 import { type Claim, plainFields } from "./line-claims.ts";
-import type { JsonLine } from "./line-reader.ts";
+import type { JsonLine } from "./json-line.ts";
 import { type Evidence, evidenceFields, nodeOf } from "./line-evidence.ts";
 import { StepCoverage } from "./step-coverage.ts";
 import { unloggedBreach } from "./unlogged-breach.ts";

@@ -14,7 +14,8 @@ import { groupBy } from "../../../base/lists.ts";
 import type { SkippedLines } from "../verdict.ts";
 import { type LinesRead, type ReadingOptions, UnknownOrder } from "./json-lines.ts";
 import { type Evidence, isAtMost, type Moment, MomentReader, nodeOf } from "./line-evidence.ts";
-import { type JsonLine, LineReader, skippedBy } from "./line-reader.ts";
+import type { JsonLine } from "./json-line.ts";
+import { LineReader, skippedBy } from "./line-reader.ts";
 import { LineMapper } from "./log-mapping.ts";
 import { type ForeignRun, originalOf, skippedWarnings } from "./run-files.ts";
 
