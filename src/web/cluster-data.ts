@@ -125,6 +125,7 @@ export interface UserRow {
   /** Empty: the role holds for the whole cluster. */
   readonly projects: readonly string[];
   readonly access: string;
+  readonly hasFactor: boolean;
   readonly tokens: readonly TokenRow[];
 }
 

@@ -126,6 +126,7 @@ export const registry: Readonly<Record<string, LoadCommand>> = {
   "user:add": () => import("../commands/user/add.ts"),
   "user:list": () => import("../commands/user/list.ts"),
   "user:remove": () => import("../commands/user/remove.ts"),
+  "user:reset-factor": () => import("../commands/user/reset-factor.ts"),
   "user:revoke": () => import("../commands/user/revoke.ts"),
   "user:set": () => import("../commands/user/set.ts"),
   "user:token": () => import("../commands/user/token.ts"),

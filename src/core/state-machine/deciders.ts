@@ -6,6 +6,7 @@
 
 import { decideProject } from "./decisions/access/project.ts";
 import { decideRefusedAccess } from "./decisions/access/refused-access.ts";
+import { decideFactor } from "./decisions/access/second-factor.ts";
 import { decideUser } from "./decisions/access/user.ts";
 import { decideWeb } from "./decisions/access/web.ts";
 import { decideBackup } from "./decisions/backups/backup.ts";
@@ -237,6 +238,8 @@ const deciders: { readonly [Kind in Command["kind"]]: Decider<CommandOf<Kind>> }
   "user-login": decideUser,
   "user-role": decideUser,
   "user-remove": decideUser,
+  "factor-reset": decideFactor,
+  "factor-seal": decideFactor,
   "api-token-create": decideUser,
   "api-token-revoke": decideUser,
   "project-create": decideProject,

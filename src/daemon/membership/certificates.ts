@@ -18,6 +18,7 @@ import { fallBack, reportedElsewhere } from "../../base/os/expected-errors.ts";
 import { createKeyPair, hashOfKey, isIssuedBy, nodeDays, uriOf } from "../../transport/tls/certificate.ts";
 import { certifyAuthority, certifySubject, type Issuer } from "../../transport/tls/certificate-writer.ts";
 import type { NodeKeys, OwnKey } from "../../transport/tls/node-keys.ts";
+import { resealing } from "./factor-seals.ts";
 import { createSealKey, seal, unseal } from "../../transport/tls/sealed-key.ts";
 import type { PeerTransport } from "../../transport/peers/transport.ts";
 import type { TraceWriter } from "../../trace/writing/writer-contract.ts";
@@ -137,8 +138,12 @@ export class Certificates {
     if (former !== undefined && canSign)
       return refuse("the certificate authority is being replaced", "Run `blixard cluster rotate-ca --finish`.");
     // Use a new seal key, or anyone who has the old one could also open the next authority. The other voters fetch it.
-    await keys.useSealKey(createSealKey());
-    return this.#addAuthority();
+    const formerKey = keys.sealKey;
+    const sealKey = createSealKey();
+    await keys.useSealKey(sealKey);
+    await this.#addAuthority();
+    if (formerKey !== null)
+      await Promise.all(resealing(groupMember.state, formerKey, sealKey).map((command) => this.#execute(command)));
   }
 
   async #removeFormer(): Promise<void> {

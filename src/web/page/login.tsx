@@ -2,7 +2,7 @@
 
 import { type ComponentChildren, createContext } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import type { LoginState, NewLogin, OtherConsole } from "../login-data.ts";
+import type { LoginQuestion, LoginState, NewLogin, OtherConsole } from "../login-data.ts";
 import type { CallError, Outcome } from "../page-data.ts";
 import { asSentence } from "../sentence.ts";
 import { Advised, Loading, Prose } from "./parts.tsx";
@@ -35,6 +35,7 @@ export function LoginGate({ children }: { children: ComponentChildren }) {
     );
   const { user, provider } = state.value;
   if (location.pathname === "/welcome") return <Welcome />;
+  if (location.pathname === "/second-factor") return <Login provider="" wantsFactor={true} />;
   if (user === null || location.pathname === "/oidc") return <Login provider={provider} />;
   return <UserContext.Provider value={user}>{children}</UserContext.Provider>;
 }
@@ -83,16 +84,72 @@ function useAttempt() {
     setError(outcome.error);
     setBusy(false);
   };
-  const logIn = (path: string, fields: object, leave = (): void => location.reload()): Promise<void> =>
-    attempt<NewLogin>(path, fields, ({ key }) => {
+  const [next, setNext] = useState<ComponentChildren>(null);
+  const logIn = (path: string, fields: Answers, leave = (): void => location.reload()): Promise<void> =>
+    attempt<NewLogin>(path, fields, ({ key, question, recoveryCodes }) => {
+      const { name, password, wantsFactor } = fields;
+      if (question)
+        return setNext(<Codes question={question} fields={{ name, password, wantsFactor }} leave={leave} />);
+      // A link has set the password, which now needs its second factor.
+      if (key === "") return void logIn(byPassword, { name, password }, leave);
       keepLoginKey(key);
-      leave();
+      if (recoveryCodes) setNext(<RecoveryCodes codes={recoveryCodes} leave={leave} />);
+      else leave();
     });
-  return { error, setError, isBusy, attempt, logIn };
+  return { error, setError, isBusy, attempt, logIn, next };
 }
 
-function Login({ provider }: { provider: string }) {
-  const { error, isBusy, attempt, logIn } = useAttempt();
+type Answers = Readonly<Record<string, unknown>>;
+const byPassword = "/session/password";
+const toStart = (): void => location.replace("/");
+
+function Codes({ question, fields, leave }: { question: LoginQuestion; fields: Answers; leave: () => void }) {
+  const { error, isBusy, logIn, next } = useAttempt();
+  const { asksCode, isLost, enrolment } = question;
+  const submit: SheetProps["onSubmit"] = (codes) =>
+    void logIn(byPassword, { ...fields, ...codes, enrolment: enrolment?.sealed }, leave);
+  return (
+    next ?? (
+      <Sheet title={enrolment ? "Set up a second factor" : "Second factor"} error={error} onSubmit={submit}>
+        {isLost && <p>The cluster has lost the secret of your former one, as after a restore.</p>}
+        {enrolment && (
+          <>
+            <p>
+              Scan this with an authenticator app, or type the key <code>{enrolment.secret}</code> into it.
+            </p>
+            <img src={enrolment.picture} alt="QR code" width={220} height={220} />
+            <label>
+              Code for this key
+              <input name="newCode" required inputmode="numeric" autocomplete="one-time-code" />
+            </label>
+          </>
+        )}
+        {asksCode && (
+          <label>
+            {isLost ? "Recovery code" : `${enrolment ? "Former code" : "Code of your app"}, or a recovery code`}
+            <input name="code" required autocomplete="one-time-code" autocapitalize="none" spellcheck={false} />
+          </label>
+        )}
+        <button class="main" disabled={isBusy}>
+          Log in
+        </button>
+      </Sheet>
+    )
+  );
+}
+
+function RecoveryCodes({ codes, leave }: { codes: readonly string[]; leave: () => void }) {
+  return (
+    <Sheet title="Your recovery codes" error={null} onSubmit={leave}>
+      <p>Each works once in place of a code. Keep them apart from your device: they are not shown again.</p>
+      <pre>{codes.join("\n")}</pre>
+      <button class="main">I have saved them</button>
+    </Sheet>
+  );
+}
+
+function Login({ provider, wantsFactor = false }: { provider: string; wantsFactor?: boolean }) {
+  const { error, isBusy, attempt, logIn, next } = useAttempt();
   useEffect(() => {
     if (ticket !== undefined) void logIn("/session/move", { ticket });
     if (location.pathname !== "/oidc") return;
@@ -106,9 +163,14 @@ function Login({ provider }: { provider: string }) {
     void attempt<{ url: string }>("/session/oidc-begin", {}, ({ url }) => location.assign(url));
   };
   const submit: SheetProps["onSubmit"] = ({ name = "", password }) =>
-    void logIn("/session/password", { name: name.trim().toLowerCase(), password });
+    void logIn(
+      byPassword,
+      { name: name.trim().toLowerCase(), password, wantsFactor },
+      wantsFactor ? toStart : undefined,
+    );
+  if (next) return <>{next}</>;
   return (
-    <Sheet title="Log in" error={error} onSubmit={submit}>
+    <Sheet title={wantsFactor ? "Log in to set up a second factor" : "Log in"} error={error} onSubmit={submit}>
       <label>
         Name
         <input name="name" required autocomplete="username" autocapitalize="none" spellcheck={false} />
@@ -134,12 +196,13 @@ function Login({ provider }: { provider: string }) {
 
 /** The secret stands behind the `#` of the link, so no server or proxy logs it. */
 function Welcome() {
-  const { error, setError, isBusy, logIn } = useAttempt();
+  const { error, setError, isBusy, logIn, next } = useAttempt();
   const [name = "", secret = ""] = location.hash.slice(1).split(".");
   const submit: SheetProps["onSubmit"] = ({ password, again }) => {
     if (password !== again) return setError({ message: "the two passwords differ", next: "Type them again." });
-    void logIn("/session/link", { name, secret, password }, () => location.replace("/"));
+    void logIn("/session/link", { name, secret, password }, toStart);
   };
+  if (next) return <>{next}</>;
   return (
     <Sheet title="Choose your password" error={error} onSubmit={submit}>
       <label>
@@ -174,6 +237,9 @@ export function Account() {
       <span class="quiet" title={`${user.name} is ${user.role}`}>
         {user.name}
       </span>
+      <button class="small" onClick={() => location.assign("/second-factor")}>
+        Second factor
+      </button>
       <button class="small" onClick={logOut}>
         Log out
       </button>

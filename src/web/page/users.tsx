@@ -25,6 +25,7 @@ const actions = (user: UserRow) => (
   <>
     <Opener text="Change role" of={user.name} dialog={<RoleDialog user={user} />} />
     <Opener text="New link" of={user.name} dialog={<LinkDialog user={user} />} />
+    {user.hasFactor && <Opener text="Reset factor" of={user.name} dialog={<ResetDialog user={user} />} />}
     <Removal verb="Remove" noun="user" of={user} call="User.Remove">
       {user.name} is logged out everywhere at once, and loses all access to the cluster. The VMs of the user stay.
     </Removal>
@@ -68,6 +69,22 @@ export function Users() {
         </section>
       )}
     </>
+  );
+}
+
+function ResetDialog({ user: { name, version } }: { user: UserRow }) {
+  return (
+    <CallDialog
+      title={`Reset the second factor of ${name}`}
+      button="Reset"
+      call="User.ResetFactor"
+      fields={{ name, version }}
+      confirm={name}
+      needs="admin"
+      command={["user", "reset-factor", name]}
+    >
+      <p>Whoever knows the password can then set up another one. Make sure that it is {name} who asks for this.</p>
+    </CallDialog>
   );
 }
 

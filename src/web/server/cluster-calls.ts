@@ -20,7 +20,7 @@ const probesMs = 20_000;
 const reading = (run: (parts: CallParts) => Promise<unknown>): Call => ({ is: "read", run });
 const forAdmins = (run: (parts: CallParts) => Promise<unknown>): Call => ({ is: "write", may: "admin", run });
 
-function removal(what: string, method: "deleteNetwork" | "deleteProject" | "removeUser"): Call {
+function removal(what: string, method: "deleteNetwork" | "deleteProject" | "removeUser" | "resetFactor"): Call {
   return forAdmins(async ({ fields, write }) => {
     fields.requireConfirmed("name");
     const name = parseName(fields.text("name"), what);
@@ -115,6 +115,7 @@ export const clusterCalls: Readonly<Record<string, Call>> = {
     const asked = { name: parseName(fields.text("name"), "user"), id: parseName(fields.text("token"), "token") };
     return write((daemon, request, options) => daemon.cluster.revokeApiToken({ request, ...asked }, options));
   }),
+  "User.ResetFactor": removal("user", "resetFactor"),
   "User.Remove": removal("user", "removeUser"),
 
   "Maintenance.Get": reading(async ({ session }) =>

@@ -2,9 +2,10 @@
 
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
+import { renderSVG } from "uqr";
 import type { WebOrders } from "../../daemon/host/web-process.ts";
-import type { WebLogin } from "../../transport/messages.generated.ts";
-import type { LoginState, NewLogin, OtherConsole } from "../login-data.ts";
+import type { FactorQuestion, WebLogin } from "../../transport/messages.generated.ts";
+import type { LoginQuestion, LoginState, NewLogin, OtherConsole } from "../login-data.ts";
 import { cookieOf, setCookie, sourceOf } from "./console-guard.ts";
 import { loginSecretOf, sharesOf } from "./login-shares.ts";
 import { type Exchange, type Route, fieldsOf, sendJson } from "./route.ts";
@@ -60,7 +61,9 @@ async function byPassword(parts: LoginParts, exchange: Exchange): Promise<void> 
   const fields = await fieldsOf(exchange);
   const asked = { name: fields.text("name"), password: fields.text("password"), source: source(parts, exchange) };
   const device = cookieOf(exchange.request, "device");
-  sendLogin(exchange.response, await parts.visitors.daemon.cluster.passwordLogin({ ...asked, device }));
+  const codes = { code: fields.text("code"), enrolment: fields.text("enrolment"), newCode: fields.text("newCode") };
+  const request = { ...asked, ...codes, device, wantsFactor: fields.flag("wantsFactor") };
+  sendLogin(exchange.response, await parts.visitors.daemon.cluster.passwordLogin(request));
 }
 
 async function byLink(parts: LoginParts, exchange: Exchange): Promise<void> {
@@ -103,9 +106,21 @@ async function logOut(parts: LoginParts, exchange: Exchange): Promise<void> {
   sendJson(exchange.response, 200, { value: {} });
 }
 
-function sendLogin(response: ServerResponse, { secret, name, expiresAtMs, device }: WebLogin): void {
+function sendLogin(response: ServerResponse, login: WebLogin): void {
+  const { secret, name, expiresAtMs, device, question, recoveryCodes } = login;
+  if (secret === "") {
+    const value: NewLogin = { name, key: "", ...(question && { question: questionOf(question) }) };
+    return sendJson(response, 200, { value });
+  }
   const { cookie, key } = sharesOf(secret);
   setCookie(response, "login", cookie, expiresAtMs - Date.now());
   if (device !== "") setCookie(response, "device", device, deviceMs);
-  sendJson(response, 200, { value: { name, key } satisfies NewLogin });
+  const value: NewLogin = { name, key, ...(recoveryCodes.length > 0 && { recoveryCodes }) };
+  sendJson(response, 200, { value });
+}
+
+function questionOf({ asksCode, isLost, enrolment: sealed, uri }: FactorQuestion): LoginQuestion {
+  if (sealed === "") return { asksCode, isLost };
+  const picture = `data:image/svg+xml,${encodeURIComponent(renderSVG(uri, { border: 4 }))}`;
+  return { asksCode, isLost, enrolment: { sealed, secret: new URL(uri).searchParams.get("secret") ?? "", picture } };
 }

@@ -71,7 +71,7 @@ export function projectRow({ name, version, resources, ports, snapshots, pools }
 }
 
 export function userRow(user: UserInfo, nowMs: number): UserRow {
-  const { name, role, projects, keys, invited, hasPassword, issuer } = user;
+  const { name, role, projects, keys, invited, hasPassword, hasFactor, issuer } = user;
   const tokens = user.apiTokens.map((token): TokenRow => {
     const { id, label, expiresAtMs } = token;
     return { user: name, id, label, rights: rightsInWords(token), expiresAtMs, isExpired: expiresAtMs <= nowMs };
@@ -79,10 +79,11 @@ export function userRow(user: UserInfo, nowMs: number): UserRow {
   const valid = tokens.filter(({ isExpired }) => !isExpired).length;
   const ways = [
     ...(hasPassword ? ["password"] : []),
+    ...(hasFactor ? [`second factor (${counted(user.recoveryCodes, "recovery code")})`] : []),
     ...(issuer === "" ? [] : [issuer]),
     ...(keys.length === 0 ? [] : [`command line (${counted(keys.length, "key")})`]),
     ...(valid === 0 ? [] : [counted(valid, "API token")]),
     ...(invited ? ["a link that was not used"] : []),
   ];
-  return { name, version: user.version, role, projects, access: ways.join(", ") || "none", tokens };
+  return { name, version: user.version, role, projects, access: ways.join(", ") || "none", hasFactor, tokens };
 }

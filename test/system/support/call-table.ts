@@ -92,6 +92,7 @@ export const calls: Readonly<Record<string, CallRow>> = {
   "Cluster.RemoveUser": { may: admins },
   "Cluster.ReplaceMembers": { may: admins },
   "Cluster.ReportViolation": { may: operators },
+  "Cluster.ResetFactor": { may: admins },
   "Cluster.RestoreBackup": { may: `node ${operators}` },
   "Cluster.RevokeApiToken": { may: admins },
   "Cluster.RotateCa": { may: admins },

@@ -211,6 +211,7 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
   );
   await row("Cluster.StopMaintenance", () => refused(cluster.stopMaintenance(newId()), "WRONG_STATE"));
   await row("Cluster.GetMaintenance", () => cluster.getMaintenance({ read, withWait: true }));
+  await row("Cluster.ResetFactor", () => cluster.resetFactor({ ...newId(), name }));
   await row("Cluster.RemoveUser", () => cluster.removeUser({ ...newId(), name }));
 }
 

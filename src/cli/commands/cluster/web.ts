@@ -31,6 +31,11 @@ export default class ClusterWeb extends DaemonCommand {
       helpValue: "PORT",
     }),
     "login-ttl": durationFlag({ description: "How long a new login lasts, at first 12h." }),
+    "require-factor": Flags.boolean({
+      description:
+        "Require a second factor for each login with a password. Users without one set it up at their next login.",
+      allowNo: true,
+    }),
     url: Flags.string({
       description: "A further address of the console, such as that of a reverse proxy. `none` removes all.",
       multiple: true,
@@ -94,6 +99,7 @@ export default class ClusterWeb extends DaemonCommand {
 
 type Given = Readonly<
   Record<"on" | "off" | "no-cert-file" | "no-oidc", boolean> &
+    Record<"require-factor", boolean | undefined> &
     Record<"port" | "login-ttl", number | undefined> &
     Record<"url" | "proxy" | "oidc-role", readonly string[] | undefined> &
     Record<
@@ -109,6 +115,7 @@ async function changeOf(flags: Given): Promise<Init<SetWebRequest>> {
     ...((on || off) && { isOn: !off }),
     ...(port !== undefined && { port }),
     ...(loginMs !== undefined && { loginSeconds: Math.round(loginMs / 1000) }),
+    ...(flags["require-factor"] !== undefined && { requiresFactor: flags["require-factor"] }),
     ...(url && { urls: listOf(url) }),
     ...(proxy && { proxies: listOf(proxy) }),
     ...(certificate !== undefined && { files: { certificate, key } }),

@@ -19,7 +19,9 @@ export const userListing: Listing<UserInfo> = {
     projects: { cell: ({ projects }) => projects.join(",") },
     keys: { cell: ({ keys }) => String(keys.length), right: true },
     token: { cell: ({ invited }) => (invited ? "not used" : "") },
-    web: { cell: ({ hasPassword, issuer }) => (hasPassword ? "password" : issuer) },
+    web: {
+      cell: ({ hasPassword, hasFactor, issuer }) => (hasPassword ? `password${hasFactor ? ", code" : ""}` : issuer),
+    },
   },
   usual: (users) => [
     "name",
@@ -71,6 +73,13 @@ export function roleSet(name: string, role: string, changed: boolean, projects?:
 
 export function userRemoved(name: string): Answer {
   return { json: { name }, text: () => `user ${name} removed` };
+}
+
+export function factorReset(name: string, changed: boolean): Answer {
+  return {
+    json: { name, changed },
+    text: () => (changed ? `the second factor of ${name} is removed` : `${name} has no second factor`),
+  };
 }
 
 export function loggedIn({ context, user, role, cluster, clockProblems }: LoggedIn): Answer {

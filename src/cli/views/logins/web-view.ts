@@ -18,7 +18,7 @@ const columns: readonly Column<WebServer>[] = [
 const userOf = (server: WebServer): string => unlessHidden(server, "user", server.user || "the user of the daemon");
 
 export function webAnswer(status: WebStatus): Answer {
-  const { isOn, port, loginSeconds, urls, proxies, files, oidc, authority, authorityNames } = status;
+  const { isOn, port, loginSeconds, urls, proxies, files, oidc, authority, authorityNames, requiresFactor } = status;
   const servers = status.servers.map(({ settingsIndex: _index, ...server }) => withHiddenAsNull(server, server));
   const fingerprint = authority === "" ? "" : new X509Certificate(authority).fingerprint256;
   const groups = oidc?.roles
@@ -33,6 +33,7 @@ export function webAnswer(status: WebStatus): Answer {
     ["authority", authority === "" ? "" : `valid only for ${authorityNames.join(", ")}`],
     ["SHA-256", fingerprint],
     ["logins last", formatDuration(loginSeconds * 1000)],
+    ["passwords", requiresFactor ? "need a second factor" : ""],
     ["provider", unlessHidden(status, "oidc", oidc === null ? "" : `${oidc.issuer}, client ${oidc.clientId}`)],
     ["roles", oidc === null ? "" : `${groups} (claim ${oidc.groupsClaim})`],
   ].flatMap(([label = "", value]) => (value === "" ? [] : [`  ${label.padEnd(13)}${value}`]));
@@ -44,7 +45,7 @@ export function webAnswer(status: WebStatus): Answer {
   };
   const json = { isOn, port, loginSeconds, urls, proxies, files, oidc: provider, authority, authorityNames, servers };
   return {
-    json: withHiddenAsNull(status, json),
+    json: withHiddenAsNull(status, { ...json, requiresFactor }),
     notes: isOn
       ? webWarnings(status).map((text) => `warning: ${text}`)
       : ["switch it on with `blixard cluster web --on`"],

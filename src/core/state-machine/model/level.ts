@@ -383,6 +383,8 @@ export const levels: Readonly<Record<number, Level>> = {
       "backup-forget",
       "freeze-report",
       "access-outcome",
+      "factor-reset",
+      "factor-seal",
     ],
     fields: [
       ...settingsAddedBy(10),
@@ -397,6 +399,10 @@ export const levels: Readonly<Record<number, Level>> = {
       "access.part",
       "vm-start.boot",
       "vm-restart.boot",
+      "web-set.settings.requiresFactor",
+      "web-login.code",
+      "web-login.recovery",
+      "web-login.factor",
     ],
     tables: ["node-address"],
     entryKinds: [],
@@ -453,6 +459,9 @@ export const pendingMoveLevel = 10;
 
 /** From this level on, a guest with SCSI disks and a replica has the extra `zero-trim` (`qemu-record.ts`). */
 export const zeroTrimLevel = 10;
+
+/** From this level on, users of the web console can have a second factor (`second-factor.ts`). */
+export const factorLevel = 10;
 
 /** From this level on, a restored VM names the VMs from whose backups it descends. */
 export const ancestryLevel = 10;

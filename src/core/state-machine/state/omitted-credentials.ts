@@ -6,6 +6,7 @@
  */
 
 import { type CredentialPaths, omitted } from "../model/access/outside-credential.ts";
+import { userSubject } from "../model/access/credential-record.ts";
 import { isObject } from "../model/check-value.ts";
 import type { Write } from "../model/decision.ts";
 import type { ScheduleRecord } from "../model/disks/schedule-record.ts";
@@ -20,7 +21,7 @@ export interface LackingCredential {
 }
 
 interface CredentialField {
-  readonly table: "schedules" | "targets" | "web" | "cephPools";
+  readonly table: "schedules" | "targets" | "web" | "cephPools" | "credentials";
   /** `name` is the key of the row. */
   readonly lacking: (name: string) => LackingCredential;
 }
@@ -36,6 +37,16 @@ const s3Key: CredentialField = {
 const credentialFields: Readonly<Record<PathsOf<Write>, CredentialField>> = {
   "schedule.settings.s3.accessKey": s3Key,
   "schedule.settings.s3.secretKey": s3Key,
+  "credential.user.factor.sealed": {
+    table: "credentials",
+    lacking: (subject) => {
+      const name = subject.slice(userSubject("").length);
+      return {
+        what: `the second factor of user ${name}`,
+        command: `let the user log in with a recovery code, or run \`blixard user reset-factor ${name}\``,
+      };
+    },
+  },
   "shared-pool.secretKey": {
     table: "cephPools",
     lacking: (name) => ({

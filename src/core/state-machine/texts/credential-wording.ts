@@ -19,6 +19,7 @@ export const credentialWordings = {
   "user-of-provider": (user: string) => `user ${user} logs in by OpenID Connect, and can have no token`,
   "web-off": () => "the web console is switched off",
   "password-wrong": () => "the name or the password is wrong",
+  "code-wrong": () => "the code is wrong, or was used already",
   "provider-changed": () => "the provider of OpenID Connect was changed during the login",
   "login-ended": () => "the login has ended",
   "login-exists": () => "a login has this secret already",

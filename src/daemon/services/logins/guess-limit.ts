@@ -22,24 +22,31 @@ interface Count {
 
 /** Failures allowed before throttling: for one name, and for all names from one address. */
 const free = { name: 5, source: 20 };
-const pause = { firstMs: 1_000, lastMs: 60_000 };
-const forgetMs = 15 * 60_000;
+const firstMs = 1_000;
+/** The longest pause, and the time after which failures are forgotten. */
+const ofPasswords = { lastMs: 60_000, forgetMs: 15 * 60_000 };
 const mostCounts = 10_000;
 
 export class GuessLimit {
   /** Ordered by the last attempt, oldest first. */
   readonly #counts = new Map<string, Count>();
+  readonly #times: typeof ofPasswords;
+
+  constructor(times = ofPasswords) {
+    this.#times = times;
+  }
 
   /**
    * Returns how long the client must wait, or 0 if it may try. An allowed attempt counts as a failure until `succeed`
    * is called, so that concurrent attempts cannot exceed the limit.
    */
   begin(guesser: Guesser, nowMs: number): number {
+    const { lastMs, forgetMs } = this.#times;
     const counts = keysOf(guesser).map(([key, allowed]) => {
       const known = this.#counts.get(key);
       const { failures, atMs } =
         known !== undefined && nowMs - known.atMs < forgetMs ? known : { failures: 0, atMs: 0 };
-      const pauseMs = backoffMs(pause, failures - allowed);
+      const pauseMs = backoffMs({ firstMs, lastMs }, failures - allowed);
       return { key, failures, waitMs: failures < allowed ? 0 : atMs + pauseMs - nowMs };
     });
     const waitMs = Math.max(0, ...counts.map((count) => count.waitMs));

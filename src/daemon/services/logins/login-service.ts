@@ -9,7 +9,7 @@ import type { LoginOpened, OidcSettings, WebCommand } from "../../../core/state-
 import { holderOf, oidcUserOf, webSettingsOf } from "../../../core/state-machine/state/logins.ts";
 import { getUser } from "../../../core/state-machine/state/query.ts";
 import type { Clock } from "../../../core/loops/ports.ts";
-import { ignore } from "../../../base/os/expected-errors.ts";
+import { ignore, tryOr } from "../../../base/os/expected-errors.ts";
 import { Allowance } from "../../../transport/serving/allowance.ts";
 import { credentialId } from "../../../transport/access/caller.ts";
 import type {
@@ -27,6 +27,9 @@ import type { DialNode } from "../../host/connections.ts";
 import type { Log } from "../../host/log.ts";
 import { withOrigin } from "../../requests/client-envelope.ts";
 import { oneTimeEnvelope } from "../../requests/one-time-envelope.ts";
+import { factorLevel, levelOf, levelTooLow } from "../../../core/state-machine/model/level.ts";
+import type { SecondFactor } from "../../../core/state-machine/model/access/second-factor.ts";
+import { FactorCheck } from "./factor-check.ts";
 import { GuessLimit, type Guesser } from "./guess-limit.ts";
 import { LoginQueue } from "./login-queue.ts";
 import { loginOfTicket, notMoved, ticketOf } from "./login-ticket.ts";
@@ -104,10 +107,16 @@ export function loginHandlers(parts: LoginParts): LoginHandlers {
 /** Each login is an event. Without a limit, a viewer could push all other events out of the event log. */
 const loginLimit = { atOnce: 60, perSecond: 1 / 60 };
 
+/** A browser that has logged in before the present factor was set up counts as a new one. */
+function deviceBasis(hash: string, factor: SecondFactor | undefined): string {
+  return hash + (factor?.sealed ?? "");
+}
+
 class Logins {
   readonly #parts: LoginParts;
   readonly #clock: Clock;
   readonly #limit = new GuessLimit();
+  readonly #factors = new FactorCheck();
   readonly #allowances = new Map<string, Allowance>();
   readonly #queue = new LoginQueue();
   readonly #provider = new OidcProvider();
@@ -118,24 +127,46 @@ class Logins {
   }
 
   /** An unknown name gets the same answer as a wrong password, after the same time. */
-  async byPassword({ name, password, source, device }: PasswordRequest, context: CallContext): Promise<Init<WebLogin>> {
-    await this.#parts.requests.linearize(timeoutOf(context));
-    const user = getUser(this.#parts.groupMember.state, name)?.user;
+  async byPassword(asked: PasswordRequest, context: CallContext): Promise<Init<WebLogin>> {
+    const { name, password, source, device } = asked;
+    const { groupMember, requests, keys, log } = this.#parts;
+    await requests.linearize(timeoutOf(context));
+    const known = getUser(groupMember.state, name);
+    const user = known?.user;
     const hash = user?.password;
-    const guesser = { source, name, device: isDeviceToken(device, hash) ? device : null };
+    const guesser = {
+      source,
+      name,
+      device: isDeviceToken(device, hash && deviceBasis(hash, user?.factor)) ? device : null,
+    };
     this.#begin(guesser);
     const isRight = await this.#queue.run(guesser.device !== null, () => isPassword(password, hash));
-    if (!isRight || user === undefined || hash === undefined) {
+    if (!isRight || known === undefined || hash === undefined) {
       // Do not log an unknown name: it may be a password typed into the wrong field.
-      this.#parts.log.warn("a login was refused", { user: user === undefined ? "(unknown)" : name, source });
+      log.warn("a login was refused", { user: user === undefined ? "(unknown)" : name, source });
       throw new UserError("UNAUTHENTICATED", "the name or the password is wrong", {
         next: "If you have forgotten the password, ask an admin for a new link.",
       });
     }
+    const { state } = groupMember;
+    if (asked.wantsFactor && levelOf(state) < factorLevel)
+      throw levelTooLow(levelOf(state), factorLevel, "users can have a second factor");
+    const times = { nowMs: this.#clock(), dateMs: wallClock() };
+    const attempt = { state, sealKey: keys.sealKey, known, device: guesser.device, ...times };
+    const checked = tryOr(
+      () => this.#factors.check(attempt, asked),
+      (error) => {
+        log.warn("a login with the right password was refused", { user: name, source, reason: String(error) });
+        throw error;
+      },
+    );
     this.#limit.succeed(guesser);
-    const command = { kind: "web-login", name: name as Name, password: hash } as const;
-    const opened = await this.#open((login) => ({ ...command, login }), user.number, source, context);
-    return { ...opened, device: guesser.device ?? deviceToken(hash) };
+    if ("question" in checked) return checked;
+    const { proof, recoveryCodes } = checked;
+    const command = { kind: "web-login", name: name as Name, password: hash, ...proof } as const;
+    const opened = await this.#open((login) => ({ ...command, login }), known.user.number, source, context);
+    const kept = proof.factor === undefined ? guesser.device : null;
+    return { ...opened, recoveryCodes, device: kept ?? deviceToken(deviceBasis(hash, proof.factor ?? user?.factor)) };
   }
 
   /** Checks the link's unguessable secret first, so that invalid requests cost no password hash and no log entry. */
@@ -157,7 +188,7 @@ class Logins {
     const hash = await this.#queue.run(true, () => hashPassword(password));
     const number = getUser(groupMember.state, name)?.user.number;
     const opened = await this.#open((login) => commandWith(hash, login), number, source, context);
-    return { ...opened, device: deviceToken(hash) };
+    return opened.secret === undefined ? opened : { ...opened, device: deviceToken(hash) };
   }
 
   async byTicket({ ticket, source }: LoginTicket, context: CallContext): Promise<Init<WebLogin>> {
@@ -237,6 +268,7 @@ class Logins {
     const envelope = withOrigin(groupMember.state, oneTimeEnvelope(command, client), sender);
     const { value } = await requests.execute<LoginOpened>(envelope, timeoutOf(context));
     await requests.linearize(timeoutOf(context));
+    if (value.expiresAtMs === 0) return { name: value.name };
     log.info("a user has logged in", { user: value.name, source });
     return { ...value, secret };
   }

@@ -38,7 +38,7 @@ export type UserServiceParts = WebParts;
 
 export type UserHandlers = Pick<
   ServiceHandlers["cluster"],
-  "addUser" | "createUserToken" | "listUsers" | "setUserRole" | "removeUser" | "login" | "contacts"
+  "addUser" | "createUserToken" | "listUsers" | "setUserRole" | "removeUser" | "resetFactor" | "login" | "contacts"
 >;
 
 const defaultTtlSeconds = 3600;
@@ -67,6 +67,8 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
         keys,
         invited: user.token !== null,
         hasPassword: user.password !== undefined,
+        hasFactor: user.factor !== undefined,
+        recoveryCodes: user.factor?.recovery.length ?? 0,
         issuer: user.oidc?.issuer ?? "",
         apiTokens: user.apiTokens?.map(apiTokenInfo),
       }));
@@ -87,6 +89,12 @@ export function userHandlers(parts: UserServiceParts): UserHandlers {
       requireCluster(parts);
       const { index } = await executeAsked(parts, asked, { kind: "user-remove", name: nameOf(asked.name) }, context);
       return { index };
+    },
+    async resetFactor(asked, context) {
+      requireCluster(parts);
+      const command: Command = { kind: "factor-reset", name: nameOf(asked.name) };
+      const { index, value } = await executeAsked<CredentialAnswered>(parts, asked, command, context);
+      return { index, changed: value.changed };
     },
     login: (request, context) => login(parts, request, context),
     contacts: () => Promise.resolve(contactsOf(parts)),

@@ -74,7 +74,16 @@ export async function welcomeLink(
 async function statusOf(parts: WebParts, context: CallContext): Promise<Init<messages.WebStatus>> {
   const { state } = parts.groupMember;
   const servers = webSettingsOf(state).isOn ? await serversOf(parts, context) : [];
-  const { isOn, port, loginMs, urls = [], proxies = [], files = null, oidc } = webSettingsOf(state);
+  const {
+    isOn,
+    port,
+    loginMs,
+    urls = [],
+    proxies = [],
+    files = null,
+    oidc,
+    requiresFactor = false,
+  } = webSettingsOf(state);
   const authority = files === null ? state.web.get(webKey)?.authority : undefined;
   return {
     isOn,
@@ -83,6 +92,7 @@ async function statusOf(parts: WebParts, context: CallContext): Promise<Init<mes
     urls,
     proxies,
     files,
+    requiresFactor,
     servers,
     oidc:
       oidc === undefined ? null : { ...oidc, clientSecret: "", roles: [...oidc.roles, ...(oidc.projectRoles ?? [])] },
@@ -125,6 +135,7 @@ export function changedSettings(before: WebSettings, asked: Omit<messages.SetWeb
     ...(proxies.length > 0 && { proxies }),
     ...(files && { files }),
     ...(oidc && { oidc }),
+    ...((asked.requiresFactor ?? before.requiresFactor) === true && { requiresFactor: true }),
   };
 }
 

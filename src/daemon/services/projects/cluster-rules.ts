@@ -115,7 +115,16 @@ export const clusterRules: Rules<"cluster"> = {
     const status = await pass(request);
     const servers = status.servers?.map((server) => only(server, ["name", "state", "url", "restriction"]));
     return {
-      ...only(status, ["isOn", "port", "loginSeconds", "urls", "authority", "authorityNames", "servers"]),
+      ...only(status, [
+        "isOn",
+        "port",
+        "loginSeconds",
+        "requiresFactor",
+        "urls",
+        "authority",
+        "authorityNames",
+        "servers",
+      ]),
       servers,
     };
   },

@@ -42,6 +42,7 @@ const objectKinds: Readonly<Partial<Record<Command["kind"], ObjectKind>>> = {
   "user-role": "user",
   "user-token": "user",
   "user-remove": "user",
+  "factor-reset": "user",
 };
 
 /** The commands that create their object, or else replace it. All other creations refuse a name that is taken. */

@@ -4,6 +4,8 @@ import type { LoginToken, TokenIssued, UserCommand } from "../../model/access/cr
 import { userSubject } from "../../model/access/credential-record.ts";
 import { accept, refuse, type Decision, type Write } from "../../model/decision.ts";
 import type { LoginRecord } from "../../model/access/web-record.ts";
+import type { FactorCommand } from "../../model/access/second-factor.ts";
+import { recordEvent } from "../../state/events.ts";
 import { listLogins } from "../../state/logins.ts";
 import type { User } from "../../state/query.ts";
 import type { ReplicatedState } from "../../state/state.ts";
@@ -18,7 +20,11 @@ const keyLimit = 16;
 
 type Command<K extends UserCommand["kind"]> = Extract<UserCommand, { kind: K }>;
 
-export function decideUser(state: ReplicatedState, command: UserCommand, moment: Moment): Decision {
+export function decideUser(
+  state: ReplicatedState,
+  command: Exclude<UserCommand, FactorCommand>,
+  moment: Moment,
+): Decision {
   const { name } = command;
   const { keys = [], user } = state.credentials.get(userSubject(name)) ?? {};
   if (command.kind === "user-add")
@@ -107,4 +113,8 @@ function issued({ sha256, ttlMs }: Issue, { dateMs }: Moment): TokenIssued {
 
 export function userWrite({ name, keys, user }: User): Write {
   return { table: "credential", key: userSubject(name), record: { keys, user } };
+}
+
+export function userEvent(subject: string, what: string): Write {
+  return recordEvent({ kind: "user", what, subject, node: null, text: "" });
 }

@@ -1,14 +1,14 @@
 /** Decisions about the web console: settings, authority, passwords and logins. */
 
 import { userSubject } from "../../model/access/credential-record.ts";
-import { type Decision, type Write, accept, refuse } from "../../model/decision.ts";
+import { type Decision, type Write, accept, isRefusal, refuse } from "../../model/decision.ts";
 import type { Moment } from "../../model/moment.ts";
 import { type LoginOpened, type WebCommand, webKey } from "../../model/access/web-record.ts";
-import { recordEvent } from "../../state/events.ts";
 import { listLogins, oidcUserOf, webSettingsOf } from "../../state/logins.ts";
 import { type User, getUser } from "../../state/query.ts";
 import type { ReplicatedState } from "../../state/state.ts";
-import { fullRefusal, loginEnds, tokenRefusal, userWrite } from "./user.ts";
+import { needsFactor, withProofUsed } from "./second-factor.ts";
+import { fullRefusal, loginEnds, tokenRefusal, userEvent, userWrite } from "./user.ts";
 import { projectsField } from "../../model/access/project-rights.ts";
 import { grantRefusal } from "./project-rights.ts";
 
@@ -26,12 +26,8 @@ export function decideWeb(state: ReplicatedState, command: WebCommand, moment: M
       return decideAuthority(state, command, moment);
     case "web-password":
       return decidePassword(state, command, moment);
-    case "web-login": {
-      const known = getUser(state, command.name);
-      // The password may have changed while a daemon verified it.
-      if (known?.user.password !== command.password) return refuse("UNAUTHENTICATED", "password-wrong");
-      return opened(state, known, command.login, moment, mostLogins - 1);
-    }
+    case "web-login":
+      return decideLogin(state, command, moment);
     case "web-move":
       return decideMove(state, command, moment);
     case "web-oidc-login":
@@ -66,14 +62,34 @@ function decideAuthority(
   return accept({}, { table: "web", key: webKey, record: { ...web, authority: { ...authority, index } } });
 }
 
-/** A new password ends the logins that the former one has opened. */
+/** A new factor ends the logins that were opened without it. */
+function decideLogin(state: ReplicatedState, command: Of<"web-login">, moment: Moment): Decision {
+  const { name, password, login, recovery, factor } = command;
+  const before = getUser(state, name);
+  // The password may have changed while a daemon verified it.
+  if (before?.user.password !== password) return refuse("UNAUTHENTICATED", "password-wrong");
+  const known = withProofUsed(state, before, command);
+  if (isRefusal(known)) return known;
+  const writes = [
+    ...(known === before ? [] : [userWrite(known)]),
+    ...(recovery === undefined ? [] : [userEvent(name, "recovery-code-used")]),
+    ...(factor === undefined ? [] : [userEvent(name, "factor-set")]),
+  ];
+  return opened(state, known, login, moment, factor === undefined ? mostLogins - 1 : 0, ...writes);
+}
+
+/** A new password ends the logins that the former one has opened. Its link does not replace a second factor. */
 function decidePassword(state: ReplicatedState, command: Of<"web-password">, moment: Moment): Decision {
   const { name, sha256, password, login } = command;
   const before = getUser(state, name);
   if (before === undefined) return refuse("NOT_FOUND", "user-missing", name);
   const known = { ...before, user: { ...before.user, token: null, password } };
-  const writes = [userWrite(known), eventOf(name, "password-set")];
-  return tokenRefusal(before, sha256, moment) ?? opened(state, known, login, moment, 0, ...writes);
+  const writes = [userWrite(known), userEvent(name, "password-set")];
+  const refusal = tokenRefusal(before, sha256, moment);
+  if (refusal !== null) return refusal;
+  if (!needsFactor(state, known.user)) return opened(state, known, login, moment, 0, ...writes);
+  const value: LoginOpened = { name, expiresAtMs: 0 };
+  return accept(value, ...writes, ...loginEnds(state, ({ number }) => number === known.user.number));
 }
 
 /** Issuer and subject identify the user. A name from the provider never selects an existing user. */
@@ -97,13 +113,13 @@ function decideMove(state: ReplicatedState, { from, login }: Of<"web-move">, { d
   const { name, expiresAtMs } = record;
   const value: LoginOpened = { name, expiresAtMs };
   const end: Write = { table: "login", key: from, record: null };
-  return accept(value, end, { table: "login", key: login, record }, eventOf(name, "web-moved"));
+  return accept(value, end, { table: "login", key: login, record }, userEvent(name, "web-moved"));
 }
 
 function decideLogout(state: ReplicatedState, { login }: Of<"web-logout">): Decision {
   const name = state.logins.get(login)?.name;
   if (name === undefined) return accept({});
-  return accept({}, { table: "login", key: login, record: null }, eventOf(name, "web-logout"));
+  return accept({}, { table: "login", key: login, record: null }, userEvent(name, "web-logout"));
 }
 
 /** Opens a login, keeps the latest `kept` others of the user, and deletes the expired ones of all users. */
@@ -123,9 +139,5 @@ function opened(
   const expiresAtMs = dateMs + webSettingsOf(state).loginMs;
   const value: LoginOpened = { name, expiresAtMs };
   const write: Write = { table: "login", key, record: { name, number, expiresAtMs } };
-  return accept(value, ...writes, ...ends, write, eventOf(name, "web-login"));
-}
-
-function eventOf(subject: string, what: string): Write {
-  return recordEvent({ kind: "user", what, subject, node: null, text: "" });
+  return accept(value, ...writes, ...ends, write, userEvent(name, "web-login"));
 }

@@ -18,6 +18,7 @@ import {
 import { type ApiToken, type ApiTokenCommand, apiTokenShapes } from "./api-token.ts";
 import type { Name } from "../records.ts";
 import { type Role, roles } from "./role.ts";
+import { type FactorCommand, factorShapes, type SecondFactor } from "./second-factor.ts";
 import { areProjects, type Projects } from "./project-rights.ts";
 
 /** By subject: `node/UUID` or `user/NAME`. */
@@ -38,6 +39,7 @@ export interface UserRecord {
   readonly token: LoginToken | null;
   /** Hash of the password for the web console. */
   readonly password?: string;
+  readonly factor?: SecondFactor;
   /** The identity of a user who logs in by OpenID Connect. Such a user has no token, key or password. */
   readonly oidc?: { readonly issuer: string; readonly subject: string };
 }
@@ -73,6 +75,7 @@ export type CredentialCommand =
 
 export type UserCommand =
   | ApiTokenCommand
+  | FactorCommand
   /** Adds a user, who can register a key with a token. `sha256` is the hash of its secret. */
   | {
       readonly kind: "user-add";
@@ -135,6 +138,7 @@ export const credentialShapes: readonly (readonly [string, Shape])[] = [
   ["user-token", shape({ kind: isMessage, name: isName, sha256: isSha256, ttlMs: isCount(1, dayMs) })],
   ["user-login", shape({ kind: isMessage, name: isName, sha256: isSha256, publicKey: isSha256 })],
   ...apiTokenShapes,
+  ...factorShapes,
   ["user-role", shape({ kind: isMessage, name: isName, role: isRole }, { projects: orNull(areProjects) })],
   ["user-remove", shape({ kind: isMessage, name: isName })],
 ];

@@ -8,6 +8,7 @@ import { type Check, type Shape, orNull, shape } from "../check-value.ts";
 import type { Name } from "../names.ts";
 import type { OutsideCredential } from "./outside-credential.ts";
 import { type Role, roles } from "./role.ts";
+import { type FactorProof, proofChecks } from "./second-factor.ts";
 import { areProjects, type Projects } from "./project-rights.ts";
 
 export interface OidcSettings {
@@ -34,6 +35,8 @@ export interface WebSettings {
   /** Paths on each voter. Without them, the authority of the console certifies the nodes. */
   readonly files?: { readonly certificate: string; readonly key: string };
   readonly oidc?: OidcSettings;
+  /** A password alone opens no login. */
+  readonly requiresFactor?: true;
 }
 
 export interface WebAuthority {
@@ -78,7 +81,12 @@ export type WebCommand =
       readonly login: string;
     }
   /** A daemon has verified the password against the hash `password`. */
-  | { readonly kind: "web-login"; readonly name: Name; readonly password: string; readonly login: string }
+  | ({
+      readonly kind: "web-login";
+      readonly name: Name;
+      readonly password: string;
+      readonly login: string;
+    } & FactorProof)
   /** A daemon has verified the answer of the provider. A new user gets the first of `names` that is free. */
   | {
       readonly kind: "web-oidc-login";
@@ -96,6 +104,7 @@ export type WebCommand =
 /** `value` of an accepted command that opens a login. */
 export interface LoginOpened {
   readonly name: string;
+  /** 0: a password was set, but opens no login without a second factor. */
   readonly expiresAtMs: number;
 }
 
@@ -124,6 +133,7 @@ const settingsShape = shape(
     urls: isListOf(isMessage, 16),
     proxies: isListOf(isMessage, 16),
     oidc: isOidc,
+    requiresFactor: (value) => (value === true ? null : "must be true"),
     files: isShape(shape({ certificate: isMessage, key: isMessage })),
   },
 );
@@ -133,7 +143,7 @@ export const webShapes: readonly (readonly [string, Shape])[] = [
   ["web-set", shape({ kind, settings: isShape(settingsShape) })],
   ["web-authority", shape({ kind, authority: isShape(authorityShape), after: orNull(isCount(1)) })],
   ["web-password", shape({ kind, name: isName, sha256: isSha256, password: isMessage, login: isSha256 })],
-  ["web-login", shape({ kind, name: isName, password: isMessage, login: isSha256 })],
+  ["web-login", shape({ kind, name: isName, password: isMessage, login: isSha256 }, proofChecks)],
   [
     "web-oidc-login",
     shape(

@@ -104,7 +104,16 @@ test("the highest role of the groups counts, in the projects of the groups that 
   expect(rightsOf("audit")).toEqual(["viewer", ["bank"]]);
 });
 
-const unchanged = { isOn: null, port: null, loginSeconds: null, urls: null, proxies: null, files: null, oidc: null };
+const unchanged = {
+  isOn: null,
+  port: null,
+  loginSeconds: null,
+  urls: null,
+  proxies: null,
+  files: null,
+  oidc: null,
+  requiresFactor: null,
+};
 
 test("the client secret stays with its issuer, and wrong settings are refused", () => {
   const before = { ...defaultWebSettings, oidc: { ...provider, clientSecret: "secret" } };
