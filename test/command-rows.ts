@@ -177,6 +177,7 @@ export const commandRows: Readonly<Record<string, CommandRow>> = {
   "user:add": { badDay: harmless },
   "user:list": { badDay: harmless },
   "user:remove": { badDay: harmless },
+  "user:reset-factor": { badDay: harmless, notInWeek: "Its users have no browser. second-factor.test.ts has one." },
   "user:revoke": { badDay: harmless },
   "user:set": { badDay: harmless },
   "user:token": { badDay: harmless },

@@ -36,6 +36,7 @@ import type { LocalQemu } from "./worker/local-qemu.ts";
 import type { UsageKeeper } from "./worker/usage-keeper.ts";
 import type { Shards } from "./shards/shards.ts";
 import type { Ending, Part } from "./life-cycle.ts";
+import type { DataNetwork } from "./membership/data-network.ts";
 import type { MemberReports } from "./membership/member-reports.ts";
 
 export interface RunningParts {
@@ -70,6 +71,7 @@ export interface RunningParts {
   readonly maintenance: Maintenance;
   readonly notifier: Notifier;
   readonly reports: MemberReports;
+  readonly dataNetwork: DataNetwork;
   readonly mountOrder: { maintain(): void };
   readonly usage: UsageKeeper;
   readonly monitoring: Monitoring;
@@ -153,6 +155,7 @@ function allParts(parts: RunningParts, runner: Runner): readonly Part[] {
     polled("the maintenance", parts.maintenance),
     polled("the reports to the leader", parts.reports),
     polled("the notifications", parts.notifier),
+    polled("the data network", parts.dataNetwork),
     { name: "the images", start: () => images.start(), halt: () => images.stop() },
     // If the machine shuts down, VMs end at the same time. They must not be reported as ended by themselves.
     { name: "the VMs", start: () => void executor.start().catch(runner.fail), halt: () => executor.stop() },

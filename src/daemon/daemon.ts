@@ -71,6 +71,7 @@ import { Shards } from "./shards/shards.ts";
 import { CephPools } from "./worker/ceph/ceph-pools.ts";
 import { localPoolOf, CephVolumes } from "./worker/ceph/ceph-volumes.ts";
 import { surveyTroubles } from "./services/troubles/cluster-troubles.ts";
+import { DataNetwork } from "./membership/data-network.ts";
 import { MemberReports } from "./membership/member-reports.ts";
 
 export type { DaemonOptions } from "./host/config.ts";
@@ -161,7 +162,14 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
   const cluster = clusterPartsOf(node, requests, log, () => network.transport, fail);
   const levels: Levels = cluster.levels;
   const monitoring = new Monitoring({ ...node, registry, loop, requests });
-  const images = new LocalImages({ ...node, store: openImageStore(config), requests, log: log.for("images") });
+  const dataNetwork = new DataNetwork({ ...node, requests, server: () => network.server, log: log.for("peers") });
+  const images = new LocalImages({
+    ...node,
+    dataNetwork,
+    store: openImageStore(config),
+    requests,
+    log: log.for("images"),
+  });
   const qemu = new LocalQemu({ ...node, requests, describe: qemuDescriber(), firewallObstacle, log: log.for("qemu") });
   const cephPools = new CephPools({ ...node, dataDir: config.dataDir });
   const wall = new GuestWall({ ...node, requests, takenPorts: () => networking.networks.takenPorts() });
@@ -193,11 +201,12 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     cephPools,
     cephVolumes,
     images,
+    dataNetwork,
     networks: networking.networks,
     requests,
     ...executorSettings(config),
     mayFollowSizelessRelease: storage.format < formatOf(damageLevel),
-    pacer: pacerOf(node, inForce, () => network.transport),
+    pacer: pacerOf(node, dataNetwork, inForce, () => network.transport),
     mayRun: () => leases.worker.mayRun() && !node.groupMember.isRemoved,
     restoredIndex: node.groupMember.raft.log.lastIndex,
     lastingIndex: () => lastingIndex(node.groupMember.raft),
@@ -223,7 +232,19 @@ async function compose({ config, inForce, readOptions, log, storage, registry }:
     executor,
     ask: (...asked) => askAboutReports(network.transport, trace, ...asked),
   });
-  const own = { ...node, ...cluster, shards, log, monitoring, reload, usage, brought, eventLogKeeper, reports };
+  const own = {
+    ...node,
+    ...cluster,
+    shards,
+    log,
+    monitoring,
+    reload,
+    usage,
+    brought,
+    eventLogKeeper,
+    reports,
+    dataNetwork,
+  };
   const parts = { ...own, ...networking, loop, attempts, requests, images, qemu, probes, runs, executor, leases };
   const maintenance = new Maintenance({ ...parts, inForce, transport: () => network.transport });
   const network: Network = await openNetwork({ ...parts, maintenance, fail, ...endingsOf(() => daemon) });
@@ -359,12 +380,12 @@ function executorSettings({ listen, diskPorts, bootDeadlineMs, stopGraceMs, scru
   return { copyEndpoint, bootDeadlineMs, stopGraceMs, scrubEveryMs };
 }
 
-function pacerOf(node: LoadedNode, inForce: InForce, transport: () => PeerTransport): TransferPacer {
+function pacerOf(node: LoadedNode, data: DataNetwork, inForce: InForce, transport: () => PeerTransport): TransferPacer {
   return new TransferPacer({
     ...node,
     bytesPerSecond: () => inForce.config.transferBytesPerSecond,
     ping: (peer) => pingPeer(transport(), node.trace, peer),
-    withPadding: (peer, work) => withPadding(node.dialNode, peer, work),
+    withPadding: (peer, work) => withPadding((timeoutMs) => data.dial(peer, timeoutMs), work),
   });
 }
 

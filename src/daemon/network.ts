@@ -65,6 +65,7 @@ import type { LocalQemu } from "./worker/local-qemu.ts";
 import type { TlsSecurity } from "../transport/access/security.ts";
 import type { Shards } from "./shards/shards.ts";
 import { TargetReadings } from "./worker/backups/target-readings.ts";
+import type { DataNetwork } from "./membership/data-network.ts";
 import type { MemberReports } from "./membership/member-reports.ts";
 
 export interface NetworkParts extends Ports<"groupMember" | "requests" | "dialNode" | "log"> {
@@ -97,6 +98,7 @@ export interface NetworkParts extends Ports<"groupMember" | "requests" | "dialNo
   readonly usage: DaemonParts["usage"];
   readonly leases: Leases;
   readonly reports: MemberReports;
+  readonly dataNetwork: DataNetwork;
   readonly traceReading: TraceReading;
   readonly eventLogKeeper: DaemonParts["eventLogKeeper"];
   readonly checkpointStore: CheckpointStore;

@@ -205,6 +205,7 @@ const ownCommands: ReadonlySet<string> = new Set<Command["kind"] | Question["kin
   "stop-report",
   "access-report",
   "node-addresses",
+  "data-report",
   "boot-report",
   "address-report",
   "survivor-report",

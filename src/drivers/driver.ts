@@ -227,6 +227,10 @@ export interface VmLink {
   name(): Promise<string | null>;
   /** Returns the name of the latest link without asking QEMU, or null. */
   storedName(): Promise<string | null>;
+  /** Does the same for the host of its server. A link of 0.6.0 has none. */
+  storedHost(): Promise<string | null>;
+  /** Stops the guest, and goes on with another server for the same copy. After an error, it may wait for `detach`. */
+  relink(target: CopyTarget): Promise<void>;
   /** Returns the id of the replica content against which changes are tracked. Starts tracking if necessary. */
   base(): Promise<{ readonly base: string; readonly isNew: boolean }>;
   /** Forgets old changes, so that a repair sends less. `makeDurable` must sync the file of the copy. */

@@ -4,7 +4,7 @@
 
 import { isIPv4, isIPv6 } from "node:net";
 import { UserError } from "../base/errors.ts";
-import { isLoopback } from "../base/loopback-address.ts";
+import { isLoopback, isUnspecified } from "../base/loopback-address.ts";
 import type { PortRange } from "../core/state-machine/model/networks/port-ranges.ts";
 
 export interface Address {
@@ -60,6 +60,16 @@ export function parseAddress(text: string, lowestPort: 0 | 1 = 1): Address {
   if (isIPv4(host)) return { host, port, family: "ipv4" };
   if (!isHostName(host)) refuse(text, "the host must be an IPv4 address, an IPv6 address in brackets or a host name");
   return { host, port, family: "name" };
+}
+
+/** Parses an IP address that may lack its port. */
+export function parseDataAddress(text: string, usualPort: number): Address {
+  const host = isIPv6(text) ? `[${text}]` : text;
+  const address = parseAddress(host.includes(":") && !host.endsWith("]") ? host : `${host}:${usualPort}`);
+  if (address.family !== "name" && !isUnspecified(address.host)) return address;
+  throw new UserError("INVALID_ARGUMENT", `${text} is not the IP address of one machine`, {
+    next: "Give the address that the machine has on the second network, such as 198.51.100.2.",
+  });
 }
 
 /** Formats an address as `host:port`. */

@@ -97,6 +97,8 @@ export interface ServerStatistics {
 export interface RunningServer {
   /** Starts listening; resolves to the address with the actual port. Port 0 means any free port. */
   bind(address: string): Promise<string>;
+  /** Also listens at a data address, until the returned function is called. */
+  bindData(address: string): Promise<() => void>;
   /** Also listens on the Unix socket for administrators. `address`: that of `bind`. Returns the path of the socket. */
   bindSocket(address: string): Promise<string>;
   /** Does the same for the web process, which runs as the user `uid`; undefined: as the user of the daemon. */
@@ -436,6 +438,10 @@ export async function createServer(options: ServerOptions): Promise<RunningServe
   });
   return {
     bind: (address) => bind(listener, address),
+    bindData: (address) =>
+      listener.listenAlso(parseAddress(address)).catch((error: Error) => {
+        throw bindError(address, error.message);
+      }),
     async bindSocket(address) {
       const path = prepareSocketPath(address);
       await listener.listenForAdministrators(path, findGroup());

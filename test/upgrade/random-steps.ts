@@ -53,6 +53,7 @@ type CommandKind = Exclude<
   | "access-outcome"
   | "guest-access"
   | "node-addresses"
+  | `data-${string}`
   | `validation-${string}`
   | (LaterCommand | MaintenanceCommand)["kind"]
 >;

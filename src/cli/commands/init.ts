@@ -23,9 +23,7 @@ export default class Init extends LocalCommand {
     const { id: name, listen, "data-dir": dataDir, timeout: timeoutMs } = flags;
     const { machineCheck: check } = await import("../../daemon/host/machine-check.ts");
     const needsQemu = !flags["no-qemu"];
-    await this.print(
-      flags,
-      machineSetUp(await initMachine({ name, listen, dataDir, needsQemu, check, timeoutMs, notify }, !flags["no-web"])),
-    );
+    const options = { name, listen, dataDir, dataAddress: flags["data-address"], needsQemu, check, timeoutMs, notify };
+    await this.print(flags, machineSetUp(await initMachine(options, !flags["no-web"])));
   }
 }

@@ -34,7 +34,16 @@ export default class Join extends LocalCommand {
       });
     const { id: name, listen, "data-dir": dataDir, timeout: timeoutMs, witness = false } = flags;
     const { machineCheck: check } = await import("../../daemon/host/machine-check.ts");
-    const options = { name, listen, dataDir, needsQemu: !witness && !flags["no-qemu"], check, timeoutMs, notify };
+    const options = {
+      name,
+      listen,
+      dataDir,
+      dataAddress: flags["data-address"],
+      needsQemu: !witness && !flags["no-qemu"],
+      check,
+      timeoutMs,
+      notify,
+    };
     await this.print(
       flags,
       machineSetUp(await joinMachine(token, { isWitness: witness, keepDisks: flags["keep-disks"] === true }, options)),

@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { Flags } from "@oclif/core";
 import { parseName } from "../../client/values/name.ts";
+import { dataAddressFlag } from "./data-address.ts";
 import { readListen } from "./listen-address.ts";
 
 export function setupFlags(defaultName: string) {
@@ -15,6 +16,7 @@ export function setupFlags(defaultName: string) {
       description: "Address to listen on. [default: one that other machines reach, with port 7100]",
       helpValue: "HOST[:PORT]",
     }),
+    "data-address": dataAddressFlag,
     "data-dir": Flags.custom<string>({ parse: async (text) => resolve(text) })({
       description: "Directory for persistent data. [default: /var/lib/blixard for root, else ~/.local/share/blixard]",
       helpValue: "DIR",

@@ -88,7 +88,7 @@ export class DaemonSession {
   /** The session may switch nodes only until one has answered. Later requests, as in an upload, may need that node. */
   #mayMove = true;
   #isClosed = false;
-  readonly #release = new ReleaseCheck();
+  readonly #release = new ReleaseCheck(() => this.#clock.now());
 
   constructor(options: SessionOptions) {
     const { address, timeoutMs, notify, clock = realClock, connect = connectCommand } = options;

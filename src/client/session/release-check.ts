@@ -13,7 +13,12 @@ const oldestKnownLevel = 9;
 type TimedOptions = CallOptions & { readonly timeoutMs: number };
 
 export class ReleaseCheck {
+  readonly #now: () => number;
   #isPassed = false;
+
+  constructor(now = () => performance.now()) {
+    this.#now = now;
+  }
 
   /** For the few commands that must work with every release. */
   waive(): void {
@@ -28,12 +33,12 @@ export class ReleaseCheck {
   /** Sends an attempt of a change, with the time that the check leaves. It asks only if no daemon has passed yet. */
   async before<T>(connection: Connection, options: TimedOptions, send: (rest: CallOptions) => Promise<T>): Promise<T> {
     if (this.#isPassed) return send(options);
-    const endMs = performance.now() + options.timeoutMs;
+    const endMs = this.#now() + options.timeoutMs;
     const { program, isRetired } = await connection.cluster.identify({}, options);
     this.note(program);
     // A retired daemon names no program, and accepts only a stop and a join.
     if (!this.#isPassed && !isRetired) throw tooOld(connection.address, program?.version ?? "0.1.0");
-    return send({ ...options, timeoutMs: Math.max(1, Math.ceil(endMs - performance.now())) });
+    return send({ ...options, timeoutMs: Math.max(1, Math.ceil(endMs - this.#now())) });
   }
 }
 

@@ -15,6 +15,7 @@ import { listedPools } from "../disks/pool-warnings.ts";
 import { checkFence } from "./fence-check.ts";
 import { checkFirewall } from "./firewall-check.ts";
 import { checkFreeze } from "./freeze-check.ts";
+import { checkLinks } from "./link-check.ts";
 import type { ObservedGuest } from "./observed-guest.ts";
 import { checkLiveMigration, checkNetwork, checkReplica } from "./pair-checks.ts";
 import { checkRestores, type TemporaryBackup } from "./restore-checks.ts";
@@ -112,6 +113,7 @@ async function checkDeadlines(run: ValidationRun, worker: Worker, guest: Observe
 
 async function checkPair(run: ValidationRun, source: Worker, target: Worker, checksTarget: boolean): Promise<void> {
   const nodes = [source.name, target.name];
+  await checkLinks(run, source, target);
   const noNetwork = await networkObstacle(run, nodes);
   const hasNetwork = noNetwork === null;
   const resident = await (checksTarget

@@ -13,6 +13,7 @@ export type CheckName =
   | "freeze"
   | "fence"
   | "network"
+  | "links"
   | "firewall"
   | "replica"
   | "live-migration"

@@ -72,6 +72,7 @@ import { isWorkerSnapshots } from "./model/disks/snapshot-record.ts";
 import { shutdownShapes } from "./model/cluster/shutdown-record.ts";
 import { areStoredVolumes, areWorkerPools } from "./model/disks/pool-record.ts";
 import { areProjects } from "./model/access/project-rights.ts";
+import { dataAddressShapes } from "./model/networks/data-address.ts";
 import { guestAccessShapes } from "./model/networks/guest-access.ts";
 import { cephPoolShapes } from "./model/disks/ceph-pool-record.ts";
 import { cephVolumeShapes, writerShapes, isVolumeLayout } from "./model/disks/ceph-volume-record.ts";
@@ -334,6 +335,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
   ...formerShapes,
   ...cephPoolShapes,
   ...guestAccessShapes,
+  ...dataAddressShapes,
   ...cephVolumeShapes,
   ...writerShapes,
   ["volume-forget", shape({ kind: isKind, uuid: isIdentifier, node: isIdentifier })],

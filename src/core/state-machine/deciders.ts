@@ -38,6 +38,7 @@ import { decideBatch, decideOperation } from "./decisions/kv/tree.ts";
 import { decideLiveMigration } from "./decisions/migrations/live-migration.ts";
 import { decideMigrate, decideSwitch } from "./decisions/migrations/migration.ts";
 import { withOrigins } from "./decisions/migrations/origin.ts";
+import { decideDataAddress } from "./decisions/networks/data-address.ts";
 import { decideGuestAccess } from "./decisions/networks/guest-access.ts";
 import { decideNetwork } from "./decisions/networks/network.ts";
 import { decidePreempt } from "./decisions/placement/preemption.ts";
@@ -214,6 +215,8 @@ const deciders: { readonly [Kind in Command["kind"]]: Decider<CommandOf<Kind>> }
   "backup-report": decideBackup,
   "guest-access": decideGuestAccess,
   "node-addresses": decideGuestAccess,
+  "data-addresses": decideDataAddress,
+  "data-report": decideDataAddress,
   "network-create": decideNetwork,
   "network-delete": decideNetwork,
   "notify-set": decideNotify,

@@ -18,6 +18,8 @@ export interface WalledNode {
   readonly name: string;
   /** None is on loopback, and each is in its recommended form. */
   readonly addresses: readonly string[];
+  /** That of `addresses` which is on the data network. */
+  readonly dataHost?: string | undefined;
 }
 
 const protocols: readonly Protocol[] = ["tcp", "udp"];
@@ -31,11 +33,16 @@ export function wallPlan(state: ReplicatedState, nodes: readonly WalledNode[], d
       protocol,
       ports: [ports],
     }));
-  const openings = [...exceptions, ...publishedOpenings(state, nodes)];
+  const closed = nodes.flatMap(({ dataHost }) => dataHost ?? []).sort();
+  const openings = [...exceptions, ...publishedOpenings(state, nodes)].map((opening) => ({
+    ...opening,
+    addresses: opening.addresses.filter((address) => !closed.includes(address)),
+  }));
   return {
     addresses: addressesOf(nodes),
     openings: openings.filter(({ addresses }) => addresses.length > 0),
     isEnforced: dateMs >= trialUntilMs,
+    closed,
   };
 }
 

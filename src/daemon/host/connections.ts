@@ -50,6 +50,21 @@ export function dial(
  */
 export type DialNode = (node: NodeId, timeoutMs: number, client?: Caller) => Connection | null;
 
+/** Chooses the network for bulk data (`data-network.ts`). */
+export interface DataRoutes {
+  /** The host at which this node receives replicas on the data network. */
+  readonly ownHost: string | undefined;
+  /** Returns whether data for this node takes the data network now. */
+  reaches(node: NodeId): Promise<boolean>;
+  /** Like `DialNode`, on the data network if that works. */
+  dial(node: NodeId, timeoutMs: number): Promise<Connection | null>;
+  /** Returns the host to which the link of a replica should change, or null. A link elsewhere counts as a detour. */
+  betterHost(link: { readonly uuid: string; readonly host: string }, node: NodeId, firstHost: string): string | null;
+  forgetLink(uuid: string): void;
+  /** The port of a replica at this host has accepted no connection. */
+  noteBlocked(host: string): void;
+}
+
 /** Reads the keys of a node. */
 export function openKeys(dataDir: string, node: NodeId): Promise<NodeKeys> {
   return NodeKeys.load(node, join(dataDir, "tls"));

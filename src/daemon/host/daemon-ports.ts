@@ -3,7 +3,7 @@ import type { NodeId } from "../../core/raft/message.ts";
 import type { GroupMember } from "../../core/member/group-member.ts";
 import type { Clock } from "../../core/loops/ports.ts";
 import type { Requests } from "../requests/requests.ts";
-import type { DialNode } from "./connections.ts";
+import type { DataRoutes, DialNode } from "./connections.ts";
 import type { Log } from "./log.ts";
 
 /** What most parts of the daemon get from it. */
@@ -13,6 +13,7 @@ interface DaemonPorts {
   readonly state: () => ReplicatedState;
   readonly requests: Requests;
   readonly dialNode: DialNode;
+  readonly dataNetwork: DataRoutes;
   readonly clock: Clock;
   readonly wallClock: Clock;
   readonly log: Log;

@@ -39,18 +39,28 @@ export function addressChanges(
   hasKeys: boolean,
 ): readonly AddressChange[] {
   const next = "See `blixard cluster members`.";
-  const changes = wanted.map(({ node, address }) => {
-    const member = all.find(({ id, name }) => id === node || name === node);
-    const names = all.map(({ name }) => name).join(", ");
-    if (member === undefined)
-      throw new UserError("NOT_FOUND", `no member has the id or name ${node}`, { next: `The members are ${names}.` });
-    return { id: member.id, from: member.address, to: usableAddress(address, hasKeys) };
-  });
-  if (new Set(changes.map(({ id }) => id)).size < changes.length)
-    throw new UserError("INVALID_ARGUMENT", "a member is named twice", { next: "Give each member one address." });
+  const changes = namedMembers(all, wanted).map(({ member, address }) => ({
+    id: member.id,
+    from: member.address,
+    to: usableAddress(address, hasKeys),
+  }));
   const changed = nextConfiguration({ voters: all, learners: [] }, { kind: "readdress", changes }, () => 0, 0);
   if ("code" in changed) throw new UserError(changed.code, changed.message, { next });
   return changes.filter(({ from, to }) => from !== to);
+}
+
+export function namedMembers(
+  all: readonly Member[],
+  wanted: readonly WantedAddress[],
+): readonly { readonly member: Member; readonly address: string }[] {
+  const named = wanted.map(({ node, address }) => {
+    const member = all.find(({ id, name }) => id === node || name === node);
+    if (member !== undefined) return { member, address };
+    const names = all.map(({ name }) => name).join(", ");
+    throw new UserError("NOT_FOUND", `no member has the id or name ${node}`, { next: `The members are ${names}.` });
+  });
+  if (new Set(named.map(({ member }) => member)).size === named.length) return named;
+  throw new UserError("INVALID_ARGUMENT", "a member is named twice", { next: "Give each member one address." });
 }
 
 function usableAddress(text: string, hasKeys: boolean): string {

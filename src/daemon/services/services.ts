@@ -14,7 +14,7 @@ import type {
 import type { ServiceHandlers } from "../../transport/service.ts";
 import type { Init } from "../../transport/wire.ts";
 import type { KvmObstacle, RunDir } from "../../drivers/driver.ts";
-import type { DialNode } from "../host/connections.ts";
+import type { DataRoutes, DialNode } from "../host/connections.ts";
 import type { BuiltInImage } from "../host/drivers.ts";
 import { apiTokenHandlers } from "./logins/api-token-service.ts";
 import { importVolume } from "./disks/volume-import.ts";
@@ -97,6 +97,7 @@ export interface DaemonParts extends LoginParts, WebParts, BackupParts, ClaimPar
   readonly duplicateCheck: () => DuplicateCheck;
   readonly brought: BroughtDisks;
   readonly dialNode: DialNode;
+  readonly dataNetwork: DataRoutes & ProbeParts["dataNetwork"];
   readonly trace: CallLineParts["trace"];
   readonly traceReading: TraceReading;
   readonly checkpointStore: CheckpointStore;

@@ -119,6 +119,7 @@ export function groupStatus(groupMember: GroupMember): Init<GroupStatus> {
         role: memberRole(configuration, member),
         preferred,
         region: regionOf(state, id),
+        dataAddress: state.dataAddresses.get(id)?.address,
         ...known,
       };
     }),

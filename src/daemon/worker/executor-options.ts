@@ -15,7 +15,7 @@ import type { TransferPacer } from "./transfers/transfer-pacer.ts";
 import type { VmCount } from "../metrics/vm-count.ts";
 import type { VmHere } from "../peers.ts";
 
-export interface ExecutorOptions extends Ports<"self" | "state" | "requests" | "dialNode" | "log"> {
+export interface ExecutorOptions extends Ports<"self" | "state" | "requests" | "dialNode" | "dataNetwork" | "log"> {
   readonly group: string;
   readonly drivers: ReadonlyMap<DriverName, VmDriver>;
   readonly runs: RunDirectories;

@@ -23,7 +23,7 @@ import type { BlobState, ImageStore } from "../../drivers/images/image-store.ts"
 import type { Ports } from "../host/daemon-ports.ts";
 import { streamAndClose } from "../host/member-call.ts";
 
-export interface LocalImageOptions extends Ports<"self" | "state" | "requests" | "dialNode" | "log"> {
+export interface LocalImageOptions extends Ports<"self" | "state" | "requests" | "dataNetwork" | "log"> {
   readonly store: ImageStore;
 }
 
@@ -205,7 +205,7 @@ export class LocalImages {
   }
 
   async *#ask(node: NodeId, { sha256 }: ImageBlob, offset: number, signal: AbortSignal): AsyncGenerator<Uint8Array> {
-    const connection = this.#options.dialNode(node, dialMs);
+    const connection = await this.#options.dataNetwork.dial(node, dialMs);
     if (connection === null) throw new UserError("UNREACHABLE", "it is no longer a member");
     const pieces = streamAndClose(connection, ({ image }) =>
       withSilenceLimit(() => image.fetch({ sha256, offset }), silenceMs, signal),

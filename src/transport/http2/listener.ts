@@ -39,7 +39,7 @@ export class Listener {
     let failure: unknown;
     for (const one of hosts) {
       try {
-        bound = await this.#listenOn(one, bound);
+        bound = ((await this.#listenOn(one, bound)).address() as AddressInfo).port;
       } catch (error) {
         failure = error;
       }
@@ -47,6 +47,13 @@ export class Listener {
     if (this.#servers.length === 0) throw failure;
     this.#startTicks();
     return bound;
+  }
+
+  /** Also listens at an IP address, until the returned function is called. Its open connections go on. */
+  async listenAlso({ host, port }: Address): Promise<() => void> {
+    const server = await this.#listenOn(host, port);
+    if (this.#state !== "open") server.close();
+    return () => void server.close();
   }
 
   /**
@@ -97,7 +104,7 @@ export class Listener {
     for (const connection of this.#connections) connection.destroy();
   }
 
-  #listenOn(host: string, port: number): Promise<number> {
+  #listenOn(host: string, port: number): Promise<SocketServer> {
     const server = createListener(this.#security, this.#parts.limits, this.handshakes, (socket, caller) =>
       this.#admit(socket, caller),
     );
@@ -108,7 +115,7 @@ export class Listener {
       server.listen(port, host, () => {
         this.#servers.push(server);
         server.off("error", reject).on("error", () => {});
-        resolve((server.address() as AddressInfo).port);
+        resolve(server);
       });
     });
   }

@@ -49,6 +49,7 @@ const sentences: Readonly<Record<string, string>> = {
   "member promoted": "@ votes",
   "member demoted": "@ loses its vote",
   "member moved": "@ gets another address",
+  "member data-address-changed": "The data address of @ is changed",
   "member removed": "@ leaves the cluster",
   "member brought-disks": "@ adopts the disks of a former member",
   "member traces-filling": "@ has little free space for traces",

@@ -54,12 +54,12 @@ export function memberPage(state: ClusterState, name: string): MemberPage | null
   };
 }
 
-type Member = Pick<MemberStatus, "id" | "name" | "address" | "program">;
+type Member = Pick<MemberStatus, "id" | "name" | "address" | "dataAddress" | "program">;
 
 /** A worker keeps its record for a while after its node was removed. */
 function formerMember({ workers }: ClusterState, name: string): Member | undefined {
   const worker = workers.find((one) => one.name === name);
-  return worker && { id: worker.nodeId, name, address: "", program: null };
+  return worker && { id: worker.nodeId, name, address: "", dataAddress: "", program: null };
 }
 
 function placedRow({ row: { kind, name } }: Workload, state: State, size: string): PlacedRow {
@@ -107,6 +107,7 @@ function factsOf(state: ClusterState, member: Member, worker: WorkerView | undef
   const facts: (readonly [string, string | State | undefined])[] = [
     ["Role", `${row.role}, and is ${worker === undefined ? "not " : ""}a worker`],
     ["Address", row.address || undefined],
+    ["Data address", member.dataAddress || undefined],
     ["blixard", row.version || "unknown"],
     ["QEMU", worker && (worker.qemu?.version ?? "none")],
     ["KVM", worker?.qemu ? kvmState(worker, status) : undefined],

@@ -17,7 +17,7 @@ import type { VmRecord } from "../../../src/core/state-machine/model/records.ts"
 import { getVm } from "../../../src/core/state-machine/state/query.ts";
 import { textOf } from "../../../src/core/state-machine/texts/wording.ts";
 import type { DaemonConfig } from "../../../src/daemon/host/config.ts";
-import type { DialNode } from "../../../src/daemon/host/connections.ts";
+import type { DataRoutes, DialNode } from "../../../src/daemon/host/connections.ts";
 import { makeLog } from "../../../src/daemon/host/log.ts";
 import { openRunDirectories, type RunDirectories } from "../../../src/daemon/host/run-directories.ts";
 import { VolumeTransfers } from "../../../src/daemon/worker/transfers/volume-transfers.ts";
@@ -63,7 +63,8 @@ const vmReport = (observed: "running" | "stopped"): Command => ({
 
 function transfersOf(self: string, dialNode: DialNode): VolumeTransfers {
   const log = makeLog(self, "error", () => undefined);
-  const options = { self, runs: runsOf(self), state: () => run.log.state, dialNode, log };
+  const dataNetwork = { dial: async (node, timeoutMs) => dialNode(node, timeoutMs) } as DataRoutes;
+  const options = { self, runs: runsOf(self), state: () => run.log.state, dataNetwork, log };
   const { vms, executor } = jobWorker(options);
   executor.start([]);
   return new VolumeTransfers(options, vms);

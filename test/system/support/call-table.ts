@@ -99,6 +99,7 @@ export const calls: Readonly<Record<string, CallRow>> = {
   "Cluster.RunSchedule": { may: operators },
   "Cluster.Secure": { may: admins },
   "Cluster.SetCheck": { may: admins },
+  "Cluster.SetDataAddresses": { may: admins },
   "Cluster.SetFailover": { may: admins },
   "Cluster.SetGuestAccess": { may: admins },
   "Cluster.SetNotifyTarget": { may: admins },

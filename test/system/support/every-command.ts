@@ -166,6 +166,7 @@ async function successes(cluster: Cluster, directory: string): Promise<readonly 
     ["network list", { networks: [{ name: "lan", addresses: 32_766 }] }],
     ["network status lan", { name: "lan", isHealthy: true, workers: [] }],
     ["network delete lan", { name: "lan" }],
+    ["user reset-factor anna", { name: "anna", changed: false }],
     ["user remove anna", { name: "anna" }],
     [`login ${n1!.address} --token ${userToken} --context here`, { context: "here", user: "ci", role: "viewer" }],
     ["context list", { contexts: [{ name: "here", user: "ci" }] }],

@@ -29,3 +29,19 @@ export function makeNetwork(addresses: Readonly<Record<string, string>>): () => 
   }
   return () => void remover.stdin.end();
 }
+
+/** Connects the namespaces of `makeNetwork` by a second bridge, as `eth1`. Returns its switch. */
+export function addSecondBridge(addresses: Readonly<Record<string, string>>): (state: "up" | "down") => void {
+  const names = Object.keys(addresses);
+  const bridge = `${names[0]}-bridge`;
+  const turn = (state: string): void => void ip("-n", bridge, "link", "set", "br1", state);
+  ip("-n", bridge, "link", "add", "br1", "type", "bridge");
+  for (const [at, name] of names.entries()) {
+    ip("link", "add", `second${at}`, "netns", bridge, "type", "veth", "peer", "name", "eth1", "netns", name);
+    ip("-n", bridge, "link", "set", `second${at}`, "master", "br1", "up");
+    ip("-n", name, "addr", "add", `${addresses[name]}/24`, "dev", "eth1");
+    ip("-n", name, "link", "set", "eth1", "up");
+  }
+  turn("up");
+  return turn;
+}

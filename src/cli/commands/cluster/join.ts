@@ -1,5 +1,7 @@
 import { Args, Flags } from "@oclif/core";
 import { DaemonCommand, readAddress } from "../../session/command.ts";
+import { setOwnDataAddress } from "../../../client/cluster/data-addresses.ts";
+import { dataAddressFlag } from "../../flags/data-address.ts";
 import { keepDisksFlag } from "../../flags/keep-disks.ts";
 import { joined } from "../../views/cluster/membership-view.ts";
 import { broughtNotes, joinCluster } from "../../../client/cluster/cluster-join.ts";
@@ -22,6 +24,7 @@ export default class ClusterJoin extends DaemonCommand {
       description:
         "Stay a learner, which receives all entries and does not vote, until `cluster replace` or `cluster promote`.",
     }),
+    "data-address": dataAddressFlag,
     "keep-disks": keepDisksFlag,
     token: Flags.string({
       description: "The token from `cluster token`.",
@@ -35,6 +38,7 @@ export default class ClusterJoin extends DaemonCommand {
     const { args, flags } = await this.parse(ClusterJoin);
     const { token, learner: standby = false, "keep-disks": keepDisks = false } = flags;
     const answer = await joinCluster(this.daemon(flags), { seedAddress: args.seed, token, standby, keepDisks });
+    await setOwnDataAddress(this.daemon(flags), flags["data-address"]);
     const disks = keepDisks ? await broughtNotes(this.daemon(flags), answer.nodeId) : [];
     const status = await this.daemon(flags)
       .once((daemon, options) => daemon.cluster.clusterStatus({}, options))

@@ -14,3 +14,14 @@ export function readdressed(changed: readonly ChangedAddress[], configurationInd
     notes: lines.length === 0 ? [] : [...(configurationIndex === null ? [stored] : []), start],
   };
 }
+
+export function dataReaddressed(changed: readonly ChangedAddress[]): Answer {
+  const lines = changed.map(
+    ({ name, address }) => `${name} has ${address ? `the data address ${address}` : "no data address"}`,
+  );
+  return {
+    json: { changed },
+    text: () => lines.join("\n") || "the members have these data addresses already",
+    notes: changed.some(({ address }) => address) ? ["`blixard cluster validate` measures both networks"] : [],
+  };
+}

@@ -134,6 +134,7 @@ export function memberListing(leaderId: string, lags?: MemberLags, sharding?: Sh
       name: { cell: ({ name }) => name },
       role: { cell: (member) => roleCell(member, leaderId) },
       address: { cell: ({ address }) => address },
+      data: { cell: ({ dataAddress }) => dataAddress || null },
       match: { cell: ({ matchIndex }) => matchIndex, right: true },
       heard: {
         cell: ({ heardMs }) => (heardMs === null ? null : `${formatDuration(heardMs)} ago`),
@@ -153,6 +154,7 @@ export function memberListing(leaderId: string, lags?: MemberLags, sharding?: Sh
       "name",
       "role",
       "address",
+      ...(members.some(({ dataAddress }) => dataAddress) ? ["data"] : []),
       ...(members.some(({ region }) => region) ? ["region"] : []),
       "match",
       "heard",
@@ -187,8 +189,10 @@ function memberJson({
   matchIndex,
   heardMs,
   region,
+  dataAddress,
 }: MemberStatus): Record<string, unknown> {
-  return { id, name, address, role: role || "unknown", preferred, matchIndex, heardMs, ...(region ? { region } : {}) };
+  const optional = { ...(region && { region }), ...(dataAddress && { dataAddress }) };
+  return { id, name, address, role: role || "unknown", preferred, matchIndex, heardMs, ...optional };
 }
 
 export function formedAnswer({ groups, peers, shards, nodes }: FormedCluster): Answer {

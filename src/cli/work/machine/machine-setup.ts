@@ -14,12 +14,14 @@ import { DaemonSession, defaultWaitMs } from "../../../client/session/daemon-ses
 import type { MachineSetup } from "../../views/cluster/setup-view.ts";
 import { webWarnings } from "../../views/logins/web-view.ts";
 import { broughtNotes, joinCluster } from "../../../client/cluster/cluster-join.ts";
+import { setOwnDataAddress } from "../../../client/cluster/data-addresses.ts";
 import { nodeNameOf, ownHostTowards, reachableHost } from "./machine-choices.ts";
 import { type MachineDaemon, type WantedDaemon, ensureDaemon } from "./machine-daemon.ts";
 import { changeWeb, settledWeb } from "../../../client/logins/web-change.ts";
 import { commandSession } from "../../session/command-session.ts";
 
 export interface SetupOptions extends Pick<WantedDaemon, "name" | "listen" | "dataDir" | "needsQemu" | "check"> {
+  readonly dataAddress?: string | undefined;
   readonly timeoutMs: number | undefined;
   readonly notify: (line: string) => void;
 }
@@ -156,6 +158,7 @@ async function withDaemon(
   const status = () => daemon.read((client, call) => client.cluster.nodeStatus({ evenIfRetired: true }, call));
   try {
     const steps = await work(daemon, await status());
+    await setOwnDataAddress(daemon, options.dataAddress);
     // The setup has succeeded, so an error of the web console must not fail the command.
     const { servers } = await settledWeb(daemon).catch(fallBack({ servers: [] }, "UserError"));
     const after = await status();

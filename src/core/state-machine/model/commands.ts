@@ -33,6 +33,7 @@ import type {
 import type { BackupCommand } from "./disks/schedule-record.ts";
 import type { ProjectCommand } from "./access/project-record.ts";
 import type { NetworkCommand } from "./networks/network-record.ts";
+import type { DataAddressCommand } from "./networks/data-address.ts";
 import type { GuestAccessCommand } from "./networks/guest-access.ts";
 import type { SettingCommand } from "./cluster/cluster-settings.ts";
 import type { BatchRow, BatchStep, Vote } from "./kv/batch-record.ts";
@@ -465,6 +466,7 @@ export type Command =
   | ClusterCommand
   | SettingCommand
   | GuestAccessCommand
+  | DataAddressCommand
   | ImageCommand
   | CredentialCommand
   | WebCommand

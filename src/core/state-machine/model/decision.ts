@@ -31,6 +31,7 @@ import type { AcknowledgementRecord } from "./cluster/violation-record.ts";
 import type { IncidentRecord, TargetRecord } from "./cluster/incident-record.ts";
 import type { RoundRecord } from "./cluster/round-record.ts";
 import type { LayoutRecord, ShardRecord, ShareRecord } from "./kv/shard-record.ts";
+import type { DataAddressRecord } from "./networks/data-address.ts";
 import type { NodeAddressRecord } from "./networks/guest-access.ts";
 import type { CephPoolRecord } from "./disks/ceph-pool-record.ts";
 import type { CephVolumeRecord } from "./disks/ceph-volume-record.ts";
@@ -48,6 +49,7 @@ export type Write =
   | { readonly table: "shared-volume"; readonly key: string; readonly record: CephVolumeRecord | null }
   | { readonly table: "former-worker"; readonly key: NodeId; readonly record: FormerWorkerRecord }
   | { readonly table: "former-disk"; readonly key: string; readonly record: FormerDiskRecord | null }
+  | { readonly table: "data-address"; readonly key: NodeId; readonly record: DataAddressRecord | null }
   | { readonly table: "node-address"; readonly key: NodeId; readonly record: NodeAddressRecord }
   | { readonly table: "project"; readonly key: string; readonly record: ProjectRecord | null }
   | { readonly table: "network"; readonly key: string; readonly record: NetworkRecord | null }

@@ -385,6 +385,8 @@ export const levels: Readonly<Record<number, Level>> = {
       "access-outcome",
       "factor-reset",
       "factor-seal",
+      "data-addresses",
+      "data-report",
     ],
     fields: [
       ...settingsAddedBy(10),
@@ -404,7 +406,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "web-login.recovery",
       "web-login.factor",
     ],
-    tables: ["node-address"],
+    tables: ["node-address", "data-address"],
     entryKinds: [],
   },
 };
@@ -462,6 +464,9 @@ export const zeroTrimLevel = 10;
 
 /** From this level on, users of the web console can have a second factor (`second-factor.ts`). */
 export const factorLevel = 10;
+
+/** From this level on, nodes can have a data address (`data-address.ts`). */
+export const dataNetworkLevel = 10;
 
 /** From this level on, a restored VM names the VMs from whose backups it descends. */
 export const ancestryLevel = 10;

@@ -201,7 +201,8 @@ function changeState(
     changes.push(store.former.set(node, { node, removedIndex: index }));
     const subject = nodeSubject(node);
     if (store.credentials.has(subject)) changes.push(store.credentials.delete(subject));
-    if (store.nodeAddresses.has(node)) changes.push(store.nodeAddresses.delete(node));
+    for (const table of [store.nodeAddresses, store.dataAddresses])
+      if (table.has(node)) changes.push(table.delete(node));
   }
   keepEvents(store, happened, moment, changes);
   store.lastIndex = index;

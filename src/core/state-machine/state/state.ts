@@ -45,6 +45,7 @@ import type { NetworkRecord } from "../model/networks/network-record.ts";
 import type { RoundRecord } from "../model/cluster/round-record.ts";
 import type { BatchRecord } from "../model/commands.ts";
 import type { LayoutRecord, ShardRecord, ShareRecord } from "../model/kv/shard-record.ts";
+import type { DataAddressRecord } from "../model/networks/data-address.ts";
 import type { NodeAddressRecord } from "../model/networks/guest-access.ts";
 import type { CephPoolRecord } from "../model/disks/ceph-pool-record.ts";
 import type { CephVolumeRecord } from "../model/disks/ceph-volume-record.ts";
@@ -75,6 +76,7 @@ export interface ReplicatedState {
   readonly networks: ReadableTable<NetworkRecord>;
   /** By the id of the node. */
   readonly nodeAddresses: ReadableTable<NodeAddressRecord>;
+  readonly dataAddresses: ReadableTable<DataAddressRecord>;
   /** By subject, such as `node/UUID`. */
   readonly credentials: ReadableTable<CredentialRecord>;
   /** By the SHA-256 of the public key. */
@@ -184,6 +186,7 @@ export interface Store extends ReplicatedState {
   readonly projects: Table<ProjectRecord>;
   readonly networks: Table<NetworkRecord>;
   readonly nodeAddresses: Table<NodeAddressRecord>;
+  readonly dataAddresses: Table<DataAddressRecord>;
   readonly credentials: Table<CredentialRecord>;
   readonly authorities: Table<AuthorityRecord>;
   readonly web: Table<WebRecord>;
@@ -365,6 +368,7 @@ function emptyStore(): Store {
     cephVolumes: new Table("shared-volume", json<CephVolumeRecord>(), sum),
     networks: new Table("network", json<NetworkRecord>(), sum),
     nodeAddresses: new Table("node-address", json<NodeAddressRecord>(), sum),
+    dataAddresses: new Table("data-address", json<DataAddressRecord>(), sum),
     projects: new Table("project", json<ProjectRecord>(), sum),
     credentials: new Table("credential", json<CredentialRecord>(), sum),
     authorities: new Table("authority", json<AuthorityRecord>(), sum),

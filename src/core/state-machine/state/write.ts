@@ -107,6 +107,7 @@ const plainTables = {
   image: "images",
   network: "networks",
   "node-address": "nodeAddresses",
+  "data-address": "dataAddresses",
   project: "projects",
   token: "tokens",
   credential: "credentials",

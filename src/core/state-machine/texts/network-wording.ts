@@ -63,6 +63,7 @@ export const networkWordings = {
   "guest-exception-missing": (exception: string) =>
     `guests have no exception ${exception}; \`blixard cluster guest-access\` lists them`,
   "too-many-guest-exceptions": (most: number) => `guests can have at most ${most} exceptions; use ranges of ports`,
+  "data-address-taken": (address: string) => `two nodes would have the data address ${address}; give each its own`,
   "overlay-unknown": () => "has not reported yet whether it can take part in networks",
   "without-overlay": (reason: string) => `cannot take part in networks: ${reason}`,
   "without-encryption": (reason: string) => `cannot take part in encrypted networks: ${reason}`,

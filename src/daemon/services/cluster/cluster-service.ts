@@ -30,6 +30,7 @@ import { BlockedFailoverSurveys } from "../workers/blocked-failovers.ts";
 import { isCheckUnchosen } from "../../../core/state-machine/decisions/cluster/trace.ts";
 import { recorded, recordedStream } from "../logins/access-record.ts";
 import { type AddressParts, addressesFor, readdress } from "./address-service.ts";
+import { setDataAddresses } from "./data-address-service.ts";
 import { executeAsked, hashedEnvelope, readAs, requireCluster, timeoutOf } from "../service-parts.ts";
 import { backUp, type BackupParts } from "../backups/backup-service.ts";
 import { joinCluster, type JoinParts } from "./join-service.ts";
@@ -128,6 +129,7 @@ export function clusterService(parts: ClusterServiceParts): ClusterHandlers {
       };
     },
     readdress: (asked, context) => readdress(parts, asked, context),
+    setDataAddresses: (asked, context) => setDataAddresses(parts, asked, context),
     async initialize(_request, context) {
       return { clusterId: await parts.membership().initialize(timeoutOf(context)), nodeId: self.id };
     },

@@ -15,13 +15,16 @@ import type { DialNode } from "../../host/connections.ts";
 import { callAndClose } from "../../host/member-call.ts";
 import { recentLogLines } from "../../host/recent-log.ts";
 import type { Reload } from "../../host/reload.ts";
+import type { DataNetwork } from "../../membership/data-network.ts";
 import { timeoutOf } from "../service-parts.ts";
+import { measureLink } from "./link-measurement.ts";
 
 export interface ProbeParts {
   readonly self: { readonly id: NodeId };
   readonly config: Pick<DaemonConfig, "failover">;
   readonly reload: Reload;
   readonly dialNode: DialNode;
+  readonly dataNetwork: Pick<DataNetwork, "dialOnly">;
 }
 
 export async function probeNode(
@@ -29,7 +32,7 @@ export async function probeNode(
   request: ProbeNodeRequest,
   context: CallContext,
 ): Promise<Init<ProbeNodeResponse>> {
-  const { nodeId, withCeph, withLog } = request;
+  const { nodeId, withCeph, withLog, measureTo } = request;
   if (nodeId !== "" && nodeId !== parts.self.id) return askMember(parts, request, context);
   return {
     boot: presentBoot(),
@@ -41,7 +44,12 @@ export async function probeNode(
     driftPermille: parts.config.failover.driftPermille,
     ...(withCeph && { cephDaemons: await cephDaemons() }),
     ...(withLog && { log: recentLogLines(), settings: parts.reload.settings.settings }),
+    ...(measureTo !== "" && { links: await measureLinks(parts, measureTo) }),
   };
+}
+
+async function measureLinks({ dialNode, dataNetwork }: ProbeParts, node: NodeId) {
+  return [await measureLink(dialNode, node), await measureLink((to, ms) => dataNetwork.dialOnly(to, ms), node)];
 }
 
 async function askMember(parts: ProbeParts, request: ProbeNodeRequest, context: CallContext) {

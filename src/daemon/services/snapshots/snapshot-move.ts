@@ -57,7 +57,7 @@ export async function moveSnapshotHere(
     throw new UserError("WRONG_STATE", `snapshot ${label} cannot move to the worker of ${titleOf(name)}: ${obstacle}`, {
       next: `It stays, and so does the copy beside it. \`blixard vm clone ${name} NEW-NAME --snapshot ${label}\` creates a VM from it.`,
     });
-  const remote = new RemoteSnapshots(parts.dialNode);
+  const remote = new RemoteSnapshots((node, timeoutMs) => parts.dataNetwork.dial(node, timeoutMs));
   await parts.snapshots.fetch(snapshot, remote, jobClientOf(context).signal);
   // If the VM has moved on meanwhile, this worker may be about to delete its directory.
   if (vmNamed(parts, name).owner === parts.self) await remote.remove(snapshot);

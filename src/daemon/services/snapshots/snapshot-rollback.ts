@@ -96,7 +96,7 @@ export async function rollBack(
     saved,
     savedBytes: savedBytes < snapshot.bytes ? savedBytes : undefined,
     former,
-    remote: new RemoteSnapshots(parts.dialNode),
+    remote: new RemoteSnapshots((node, timeoutMs) => parts.dataNetwork.dial(node, timeoutMs)),
     addDisks: (now) => addDisks(parts, now, saved, context),
     onBytes,
     client: jobClientOf(context),

@@ -2,6 +2,7 @@
 
 import { kindOf } from "../../../base/workload-name.ts";
 import { isExpired } from "../../../core/state-machine/decisions/failover/lease.ts";
+import { ownDetours } from "../../../core/state-machine/decisions/networks/data-address.ts";
 import type { NodeId, VmRecord } from "../../../core/state-machine/model/records.ts";
 import { type NodeFacts, nodeTroubleTable } from "../../../core/state-machine/model/troubles/node-troubles.ts";
 import {
@@ -30,7 +31,10 @@ function findingsOfNode(state: ReplicatedState, node: NodeId, known: NodeFacts):
   const isLeaseExpired = worker !== undefined && isExpired(state, node);
   // The last report of a failed worker says nothing about the present.
   const pools = isLeaseExpired ? [] : worker?.pools;
-  return findingsBy(nodeTroubleTable, { pools, isLeaseExpired, ...known });
+  const data = isLeaseExpired ? undefined : state.dataAddresses.get(node);
+  const unboundAddress = data?.isUnbound && data.address;
+  const detours = data && ownDetours(state, node).map((peer) => workerName(state, peer));
+  return findingsBy(nodeTroubleTable, { pools, isLeaseExpired, unboundAddress, detours, ...known });
 }
 
 export function troublesOfNode(state: ReplicatedState, node: NodeId, known: NodeFacts): readonly Trouble[] {

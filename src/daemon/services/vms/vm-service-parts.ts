@@ -27,10 +27,12 @@ import { type HealthParts, leaderWaitMs, silences } from "../workers/worker-heal
 import type { CopyKeeper } from "../../worker/replicas/copy-keeper.ts";
 import type { ClaimParts } from "./node-claims.ts";
 import type { GuestFacts } from "../../../core/state-machine/model/troubles/vm-troubles.ts";
+import type { DataRoutes } from "../../host/connections.ts";
 import type { MemberReports } from "../../membership/member-reports.ts";
 
 export interface VmServiceParts extends ServiceParts, HealthParts, ClaimParts {
   readonly self: NodeId;
+  readonly dataNetwork: Pick<DataRoutes, "dial">;
   readonly reports: Pick<MemberReports, "guests">;
   /** Returns the id of the member with this id or name. */
   readonly resolveNode: (node: string) => NodeId;

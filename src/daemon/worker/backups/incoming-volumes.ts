@@ -46,7 +46,7 @@ export interface Handover {
 
 /** Called with the number of bytes that this worker has. */
 type OnBytes = (bytes: number) => void;
-type Options = DraftOptions & Pick<ExecutorOptions, "self" | "dialNode">;
+type Options = DraftOptions & Pick<ExecutorOptions, "self" | "dataNetwork">;
 
 const dialMs = 5_000;
 
@@ -100,8 +100,7 @@ export class IncomingVolumes {
   /** Fetches the volume as a migration does. The source is a point-in-time view, so it does not change meanwhile. */
   async #fetch(awaited: AwaitedVolume, onBytes: OnBytes, signal: AbortSignal): Promise<VolumeDraft> {
     const { uuid, bytes, dataBytes, like: id, likeNodeId: nodeId } = awaited;
-    const { dialNode } = this.#options;
-    const source = dialNode(nodeId, dialMs);
+    const source = await this.#options.dataNetwork.dial(nodeId, dialMs);
     if (source === null) throw new UserError("UNREACHABLE", `the address of node ${nodeId} is not known`);
     const fetching: NewVolume["fetching"] = {
       ask: (section) => volumePieces(source.vm.readHeldDisk({ id, nodeId, ...section }), signal),

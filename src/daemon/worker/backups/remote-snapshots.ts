@@ -4,7 +4,6 @@ import type { NodeId } from "../../../core/state-machine/model/records.ts";
 import type { Connection } from "../../../transport/client.ts";
 import { parseDescription } from "../../../drivers/disks/snapshots/snapshot-description.ts";
 import type { SnapshotSource, VolumeSnapshot } from "../../../drivers/disks/snapshots/volume-snapshots.ts";
-import type { DialNode } from "../../host/connections.ts";
 import { callAndClose, requireConnection } from "../../host/member-call.ts";
 import { volumePieces } from "../transfers/volume-pieces.ts";
 
@@ -16,10 +15,12 @@ export interface PlacedSnapshot extends VolumeSnapshot {
   readonly node: NodeId;
 }
 
-export class RemoteSnapshots {
-  readonly #dialNode: DialNode;
+type Dial = (node: NodeId, timeoutMs: number) => Connection | null | Promise<Connection | null>;
 
-  constructor(dialNode: DialNode) {
+export class RemoteSnapshots {
+  readonly #dialNode: Dial;
+
+  constructor(dialNode: Dial) {
     this.#dialNode = dialNode;
   }
 
@@ -52,6 +53,6 @@ export class RemoteSnapshots {
   }
 
   async #at<T>(node: NodeId, timeoutMs: number, ask: (worker: Connection) => Promise<T>): Promise<T> {
-    return callAndClose(requireConnection(this.#dialNode(node, timeoutMs), node), ask);
+    return callAndClose(requireConnection(await this.#dialNode(node, timeoutMs), node), ask);
   }
 }

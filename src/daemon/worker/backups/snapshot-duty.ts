@@ -24,7 +24,7 @@ import type { ExecutorOptions } from "../executor-options.ts";
 import { RemoteSnapshots } from "./remote-snapshots.ts";
 import type { Snapshots } from "./snapshots.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "requests" | "dialNode" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "requests" | "dataNetwork" | "log">;
 
 /** Time between two comparisons of the report with the files. */
 const reportEveryMs = 5_000;
@@ -54,7 +54,7 @@ export class SnapshotDuty {
   constructor(options: Options, snapshots: Snapshots) {
     this.#options = options;
     this.#snapshots = snapshots;
-    this.#remote = new RemoteSnapshots(options.dialNode);
+    this.#remote = new RemoteSnapshots((node, timeoutMs) => options.dataNetwork.dial(node, timeoutMs));
     this.#session = new OwnSession(options.requests, randomUUID());
   }
 

@@ -65,7 +65,10 @@ export class GuestWall {
     const { state, self, addresses } = this.#options;
     return addresses.members().map(({ id, name, address }) => {
       const reported = id === self ? addressesHere() : (state().nodeAddresses.get(id)?.addresses ?? []);
-      return { id, name, addresses: reachable([parseAddress(address).host, ...reported]) };
+      const data = state().dataAddresses.get(id);
+      const onData = reachable(data === undefined ? [] : [parseAddress(data.address).host]);
+      const all = reachable([parseAddress(address).host, ...reported, ...onData]);
+      return { id, name, addresses: all, dataHost: onData[0] };
     });
   }
 

@@ -10,6 +10,7 @@ import type { LinkCopyRequest, LinkCopyResponse } from "../../../transport/messa
 import type { Init } from "../../../transport/wire.ts";
 import type { CopyTarget } from "../../../drivers/driver.ts";
 import type { CopyFilled } from "../../../core/worker/vms/event.ts";
+import type { DataRoutes } from "../../host/connections.ts";
 
 /** Time for the other worker to accept a connection, or to check its disk. */
 export const checkMs = 10_000;
@@ -18,10 +19,16 @@ export function foundBy({ stamp }: LinkCopyResponse, whole: boolean): CopyFilled
   return stamp === "" ? undefined : tracedResync(JSON.parse(stamp) as FoundCopy, whole);
 }
 
-/** Adds the host to `server`. Throws if its port accepts no connection, because QEMU blocks while it connects. */
-export async function reachServer(peer: Connection, server: Omit<CopyTarget, "host">): Promise<CopyTarget> {
-  const { host } = parseAddress(peer.address);
+/** Returns the server that a step has started. */
+export function serverIn({ link, host, port, key, base }: LinkCopyResponse) {
+  return { link, host, port, key, base };
+}
+
+/** Completes the host of `server`. Throws if its port accepts no connection, because QEMU blocks while it connects. */
+export async function reachServer(peer: Connection, server: CopyTarget, routes: DataRoutes): Promise<CopyTarget> {
+  const host = server.host || parseAddress(peer.address).host;
   if ((await knock(host, server.port, checkMs)) === "accepted") return { ...server, host };
+  routes.noteBlocked(host);
   throw new UserError("UNREACHABLE", `${host} accepts no connection at port ${server.port}`, {
     next: withFlags`Open the ports of ${flag("disk-ports")} between the workers.`,
   });

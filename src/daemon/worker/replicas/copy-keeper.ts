@@ -54,7 +54,9 @@ const usingSteps: ReadonlySet<string> = new Set(["inspect", "digest", "sync", "h
 /** These steps give the copy the content of the volume. */
 const fillingSteps: ReadonlySet<string> = new Set(["open", "fill", "apply", "apply-last"]);
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "copyEndpoint" | "log">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "dataNetwork" | "copyEndpoint" | "log">;
+/** `endpoint` is for the server that the step may start. */
+type ServerRequest = LinkCopyRequest & { readonly endpoint: Options["copyEndpoint"] };
 type Answer = Promise<Init<LinkCopyResponse>>;
 
 export class CopyKeeper {
@@ -69,16 +71,20 @@ export class CopyKeeper {
     this.#vms = vms;
   }
 
-  serve(request: LinkCopyRequest, signal: AbortSignal): Answer {
-    return this.#serve(request, signal).catch((error: unknown) => {
+  async serve(request: LinkCopyRequest, signal: AbortSignal): Answer {
+    const { runs, copyEndpoint, dataNetwork } = this.#options;
+    const host = request.onDataNetwork ? dataNetwork.ownHost : undefined;
+    const endpoint = { ...copyEndpoint, host: host ?? copyEndpoint.host };
+    const answer = await this.#serve({ ...request, endpoint }, signal).catch((error: unknown) => {
       if (!isFileError(error)) throw error;
-      const { runs } = this.#options;
       throw unwritable(runs.of(request.uuid).path, error, "drain its worker, so that another one gets the copy");
     });
+    return { ...answer, host };
   }
 
-  async #serve(request: LinkCopyRequest, signal: AbortSignal): Answer {
-    const { runs, copyEndpoint } = this.#options;
+  async #serve(request: ServerRequest, signal: AbortSignal): Answer {
+    const { runs } = this.#options;
+    const { endpoint } = request;
     const { step, uuid, since, bytes } = request;
     if (step === "catch-up") return this.#catchUp(since, signal);
     const vm = getVmByUuid(this.#options.state(), uuid);
@@ -113,9 +119,9 @@ export class CopyKeeper {
       const isAllowed = step === "reopen" || step === "grow" ? mayReopen : mayFill;
       if (!isAllowed(this.#options.state(), this.#options.self, request)) throw this.#refusal();
       if (step === "reopen") await this.#takeStamp(request);
-      if (step === "reopen") return { link, ...(await server.reopen({ link, bytes, ...copyEndpoint })) };
+      if (step === "reopen") return { link, ...(await server.reopen({ link, bytes, ...endpoint })) };
       if (step === "grow")
-        return { link, ...(await server.prepareNext({ link, bytes, ...copyEndpoint }, request.link, true)) };
+        return { link, ...(await server.prepareNext({ link, bytes, ...endpoint }, request.link, true)) };
       if (step === "complete") return this.#complete(request, server);
       if (!fillingSteps.has(step))
         throw new UserError("INVALID_ARGUMENT", `a copy has no step ${JSON.stringify(step)}`);
@@ -128,7 +134,7 @@ export class CopyKeeper {
         return { ...answer, stamp: found === null ? "" : JSON.stringify(found) };
       }
       await this.#applyRound(request, server);
-      return step === "apply" ? {} : { link, ...(await server.openPatched({ link, bytes, ...copyEndpoint })) };
+      return step === "apply" ? {} : { link, ...(await server.openPatched({ link, bytes, ...endpoint })) };
     });
     return whileAdvancing(done, async () => pieces + (await server.progress()), stalled);
   }
@@ -190,11 +196,11 @@ export class CopyKeeper {
   }
 
   /** Starts a server for one round of a resync, or for a new file. */
-  async #open(request: LinkCopyRequest, link: string, fetch: ReceiveOptions["ask"], over: AbortSignal): Answer {
-    const { runs, copyEndpoint, log } = this.#options;
-    const { uuid, base, bytes, usedBytes, changedBytes, isNew } = request;
+  async #open(request: ServerRequest, link: string, fetch: ReceiveOptions["ask"], over: AbortSignal): Answer {
+    const { runs, log } = this.#options;
+    const { uuid, base, bytes, usedBytes, changedBytes, isNew, endpoint } = request;
     const server = new CopyServer(runs.of(uuid));
-    const order = { link, base, compare: isNew ? fetch : undefined, bytes, usedBytes, changedBytes, ...copyEndpoint };
+    const order = { link, base, compare: isNew ? fetch : undefined, bytes, usedBytes, changedBytes, ...endpoint };
     const patch = request.mayPatch ? await this.#withSpace(request, () => server.startPatch(order)) : null;
     if (patch === "compare") return { needsComparison: true };
     const isPatch = patch !== null;
@@ -243,8 +249,9 @@ export class CopyKeeper {
   }
 
   /** Lets the target of a move connect to the file here: the replica, or the volume of the guest that leaves. */
-  async #join(request: LinkCopyRequest, link: string, signal: AbortSignal): Answer {
-    const { runs, copyEndpoint, state, self } = this.#options;
+  async #join(request: ServerRequest, link: string, signal: AbortSignal): Answer {
+    const { runs, state, self } = this.#options;
+    const { endpoint } = request;
     const dir = runs.of(request.uuid);
     // The target may learn of the move earlier than this node.
     const isBehind = (): boolean => joinedVm(state(), self, request) === undefined && state().lastIndex < request.since;
@@ -254,7 +261,7 @@ export class CopyKeeper {
       if (vm === undefined) throw this.#refusal();
       const { size: bytes } = await stat(volumePath(dir));
       const present = vm.owner === self ? null : `${vm.migration.copy?.since}-`;
-      const served = await new CopyServer(dir).prepareNext({ link, bytes, ...copyEndpoint }, present);
+      const served = await new CopyServer(dir).prepareNext({ link, bytes, ...endpoint }, present);
       this.#endAfterAbort(request, link);
       return { link, ...served };
     });
@@ -280,7 +287,7 @@ export class CopyKeeper {
     onPiece: () => void,
   ) {
     const name = getVmByUuid(this.#options.state(), uuid)?.spec.name;
-    const peer = this.#options.dialNode(owner, hangMs);
+    const peer = await this.#options.dataNetwork.dial(owner, hangMs);
     if (peer === null) throw this.#refusal();
     const asked = { name, uuid, move: since, forSecondCopy: true, ...section };
     for await (const piece of streamAndClose(peer, ({ vm }) => volumePieces(vm.readDisk(asked), signal))) {

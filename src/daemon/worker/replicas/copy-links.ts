@@ -29,10 +29,10 @@ import type { DiskFault } from "../../../core/state-machine/model/disks/volume-r
 import { copyInSync, listCopies, successorOf } from "../../../core/state-machine/state/query.ts";
 import { tickEveryMs } from "../../../core/loops/own-stamps.ts";
 import type { GivenStamp } from "../../../core/loops/stamp-ports.ts";
-import { fallBack, ignore, sleep } from "../../../base/os/expected-errors.ts";
+import { fallBack, ignore, logUnexpected, sleep } from "../../../base/os/expected-errors.ts";
 import type { Connection } from "../../../transport/client.ts";
 import type { LinkCopyResponse } from "../../../transport/messages.generated.ts";
-import type { CopyTarget, OnProgress, VmLink, VolumeGrowth } from "../../../drivers/driver.ts";
+import type { CopyTarget, OnProgress, VmLink } from "../../../drivers/driver.ts";
 import { markEqual } from "../../../drivers/disks/copies/equal-marker.ts";
 import { volumePath } from "../../../drivers/run-directory.ts";
 import { unlessStalled } from "../../../drivers/disks/volumes/volume-directory.ts";
@@ -40,7 +40,8 @@ import type { CopyFilled, Request, Result, VmEvent } from "../../../core/worker/
 import { tryCall } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
-import { checkMs, checkOf, foundBy, longStep, reachServer } from "./copy-calls.ts";
+import { checkMs, checkOf, foundBy, longStep, reachServer, serverIn } from "./copy-calls.ts";
+import { LinkRenewal } from "./link-renewal.ts";
 import { watchLink, whileWatched } from "./link-watch.ts";
 import { encodeGiven } from "./local-stamps.ts";
 import type { LocalVms } from "../local-vms.ts";
@@ -56,7 +57,10 @@ const reopenMs = 8_000;
 
 type LinkRequest = Extract<Request, { kind: "link-copy" | "join-copy" | "watch-link" }>;
 type SwapRequest = Extract<Request, { kind: "fill-successor" | "complete-successor" | "swap-link" | "keep-link" }>;
-type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "scrubEveryMs" | "log" | "pacer">;
+type Options = Pick<
+  ExecutorOptions,
+  "self" | "runs" | "state" | "dialNode" | "dataNetwork" | "scrubEveryMs" | "log" | "pacer"
+>;
 
 export class CopyLinks {
   readonly #options: Options;
@@ -192,7 +196,7 @@ export class CopyLinks {
    * what that worker has reported about its existing file.
    */
   async #fill(link: VmLink, peer: Connection, request: LinkRequest, signal: AbortSignal, show: (text: string) => void) {
-    const { runs, self: owner, pacer } = this.#options;
+    const { runs, self: owner, pacer, dataNetwork } = this.#options;
     const { uuid, since } = request;
     const { disks } = this.#vms;
     const onProgress: OnProgress = ({ bytes, total }) =>
@@ -205,7 +209,8 @@ export class CopyLinks {
         const { size: bytes, blocks } = await stat(volumePath(runs.of(uuid)));
         const known = { ...(await link.base()), changedBytes: await link.changedBytes() };
         const given = await this.#offer(uuid, true);
-        const asked = { uuid, owner, since, bytes, stamp: encodeGiven(given) };
+        const onDataNetwork = await dataNetwork.reaches(request.to);
+        const asked = { uuid, owner, since, bytes, stamp: encodeGiven(given), onDataNetwork };
         if (rounds.length === 0) show(known.isNew ? "is being compared" : "is being prepared");
         const open = { step: "open", ...asked, usedBytes: blocks * 512, mayPatch: true, ...known };
         const opened = await longStep(peer, open, signal);
@@ -215,8 +220,8 @@ export class CopyLinks {
           continue;
         }
         isWhole ||= known.isNew || opened.base === "";
-        const reach = ({ link: name, port, key, base }: LinkCopyResponse): Promise<CopyTarget> =>
-          reachServer(peer, { link: name, port, key, bytes, base, since, pace, forgetsFormerLinks: true });
+        const reach = (served: LinkCopyResponse): Promise<CopyTarget> =>
+          reachServer(peer, { ...serverIn(served), bytes, since, pace, forgetsFormerLinks: true }, dataNetwork);
         const target = await reach(opened);
         const watched = <T>(server: CopyTarget, work: () => Promise<T>): Promise<T> =>
           this.#watched(link, peer, uuid, server, signal, work);
@@ -246,26 +251,32 @@ export class CopyLinks {
   }
 
   /** Links a guest that has not run yet with a copy that is equal to its volume. */
-  async #reopen(link: VmLink, peer: Connection, { uuid, since }: LinkRequest, signal: AbortSignal): Promise<void> {
-    const { runs, self: owner } = this.#options;
+  async #reopen(link: VmLink, peer: Connection, { uuid, to, since }: LinkRequest, signal: AbortSignal): Promise<void> {
+    const { runs, self: owner, dataNetwork } = this.#options;
+    const onDataNetwork = await dataNetwork.reaches(to);
     const { size: bytes } = await stat(volumePath(runs.of(uuid)));
     const reopen = { step: "reopen", uuid, owner, since, bytes, stamp: encodeGiven(await this.#offer(uuid, false)) };
-    const { link: name, port, key, base } = await peer.vm.linkCopy(reopen, { timeoutMs: reopenMs });
-    const server = { link: name, port, key, bytes, base, since, isEqual: true };
+    const served = await peer.vm.linkCopy({ ...reopen, onDataNetwork }, { timeoutMs: reopenMs });
+    const server = { ...serverIn(served), bytes, since, isEqual: true };
     await this.#attach(link, peer, uuid, server, signal, (target) => link.attach(target, () => undefined));
   }
 
   /** Links the target process of a live migration with the file that is the replica after the migration. */
-  async #join(link: VmLink, peer: Connection | null, { uuid, since }: LinkRequest, signal: AbortSignal): Promise<void> {
+  async #join(
+    link: VmLink,
+    peer: Connection | null,
+    { uuid, to, since }: LinkRequest,
+    signal: AbortSignal,
+  ): Promise<void> {
     if (peer === null)
       throw new UserError("UNREACHABLE", "the worker of its second copy is not a member of the cluster");
     // If the VM migrates to its replica, the local file becomes the primary copy, so check it first.
     const isHere = copyInSync(this.#options.state(), { uuid })?.node === this.#options.self;
     const damage = isHere ? await this.#vms.disks.findInUsedCopy(uuid) : null;
     if (damage !== null) throw new UserError("DISK_FAILED", damage.detail);
-    const step = { step: "join", uuid, owner: this.#options.self, since };
-    const { link: name, port, key, base } = await peer.vm.linkCopy(step);
-    const server = { link: name, port, key, bytes: 0, base, since };
+    const { self: owner, dataNetwork } = this.#options;
+    const step = { step: "join", uuid, owner, since, onDataNetwork: await dataNetwork.reaches(to) };
+    const server = { ...serverIn(await peer.vm.linkCopy(step)), bytes: 0, since };
     await this.#attach(link, peer, uuid, server, signal, (target) => link.join(target));
   }
 
@@ -274,11 +285,11 @@ export class CopyLinks {
     link: VmLink,
     peer: Connection,
     uuid: string,
-    server: Omit<CopyTarget, "host">,
+    server: CopyTarget,
     signal: AbortSignal,
     attach: (target: CopyTarget) => Promise<void>,
   ): Promise<void> {
-    const target = await reachServer(peer, server);
+    const target = await reachServer(peer, server, this.#options.dataNetwork);
     await this.#watched(link, peer, uuid, target, signal, () => attach(target));
   }
 
@@ -307,14 +318,14 @@ export class CopyLinks {
       const reason =
         peer === null || name?.startsWith(`${since}-`) !== true
           ? "its link was interrupted"
-          : await this.#watchConnection({ uuid, name, link, peer }, since, signal);
+          : await this.#watchConnection({ uuid, name, link, peer }, request, signal);
       await requireRunning(link);
       if (reason !== null) return reason;
     }
   }
 
-  /** Returns why the link has ended, or null if it goes on with another connection, because the volume has grown. */
-  async #watchConnection(copy: LinkedCopy, since: number, signal: AbortSignal): Promise<string | null> {
+  /** Returns why the link has ended, or null if it goes on with another connection (`link-renewal.ts`). */
+  async #watchConnection(copy: LinkedCopy, request: LinkRequest, signal: AbortSignal): Promise<string | null> {
     const { uuid, name, link, peer } = copy;
     const over = new AbortController();
     const damage = keepUp(this.#options, this.#vms.disks, copy, over.signal);
@@ -322,29 +333,19 @@ export class CopyLinks {
     this.#watchOwnDisk(uuid, watching);
     void this.#tickStamps(uuid, watching);
     const failure = watchLink(link, checkOf(peer, uuid, name), watching);
-    let relinked: Promise<void> | undefined;
-    link.onGrowth = async (growth) => {
-      const step = { step: "grow", uuid, owner: this.#options.self, since, link: name, bytes: growth.bytes };
-      const { link: next, port, key, base } = await peer.vm.linkCopy(step);
-      const server = { link: next, port, key, bytes: growth.bytes, base, since };
-      if (watching.aborted) throw new UserError("CONFLICT", "the replica of the disk has just failed");
-      // Wait for `keepUp` to end first, because it changes the dirty bitmaps.
-      relinked = damage.then(() => this.#relink(copy, server, growth, signal));
+    const renewal = new LinkRenewal(this.#options, copy, request, watching, async (target, relink) => {
       over.abort();
-      return relinked;
-    };
+      // Wait for `keepUp` to end first, because it changes the dirty bitmaps.
+      await damage;
+      return this.#watched(link, peer, uuid, target, signal, () => relink(target));
+    });
+    link.onGrowth = (growth) => renewal.grow(growth);
+    renewal.followRoute().catch(logUnexpected);
     const reason = await Promise.race([failure, damage]);
     link.onGrowth = null;
     over.abort();
-    if (relinked === undefined) return reason ?? "";
-    return relinked.then(
-      () => reason,
-      (error: unknown) => `it could not grow with the disk: ${withAdvice(error)}`,
-    );
-  }
-
-  #relink(copy: LinkedCopy, server: Omit<CopyTarget, "host">, growth: VolumeGrowth, signal: AbortSignal) {
-    return this.#attach(copy.link, copy.peer, copy.uuid, server, signal, (target) => growth.relink(target));
+    if (renewal.failure === undefined) return reason ?? "";
+    return (await renewal.failure) ?? reason;
   }
 
   async #tickStamps(uuid: string, over: AbortSignal): Promise<void> {

@@ -32,12 +32,12 @@ import { tryCall } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
-import { checkOf, foundBy, longStep, reachServer } from "./copy-calls.ts";
+import { checkOf, foundBy, longStep, reachServer, serverIn } from "./copy-calls.ts";
 import { type WatchedLink, watchLink, whileWatched } from "./link-watch.ts";
 import { encodeGiven } from "./local-stamps.ts";
 import { lastPatchMs } from "./resync-rounds.ts";
 
-type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "pacer">;
+type Options = Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "dataNetwork" | "pacer">;
 type Asked = Pick<Extract<Request, { kind: "fill-successor" }>, "uuid" | "to" | "since">;
 
 /** A successor that lacks only the last changes. */
@@ -81,7 +81,7 @@ export class SuccessorLinks {
   }
 
   async #fill(link: VmLink, peer: Connection, asked: Asked, signal: AbortSignal): Promise<Filled> {
-    const { runs, self: owner, pacer } = this.#options;
+    const { runs, self: owner, pacer, dataNetwork } = this.#options;
     const { uuid, to, since } = asked;
     if ((await link.name()) === null) throw new UserError("WRONG_STATE", "the guest is not linked with its replica");
     await this.#vms.disks.requireIntact(uuid);
@@ -90,11 +90,10 @@ export class SuccessorLinks {
     const bytes = await link.successor.begin();
     const usedBytes = (await stat(volumePath(runs.of(uuid)))).blocks * 512;
     const open = { step: "open", uuid, owner, since, bytes, usedBytes, base: randomUUID(), isNew: true };
-    const opened = await longStep(peer, open, signal);
-    const { link: name, port, key, base } = opened;
-    const target = await reachServer(peer, { link: name, port, key, bytes, base, since });
+    const opened = await longStep(peer, { ...open, onDataNetwork: await dataNetwork.reaches(to) }, signal);
+    const target = await reachServer(peer, { ...serverIn(opened), bytes, since }, dataNetwork);
     await pacer.resync(to, (pace) =>
-      whileWatched(watchedSuccessor(link), checkOf(peer, uuid, name), signal, () =>
+      whileWatched(watchedSuccessor(link), checkOf(peer, uuid, target.link), signal, () =>
         link.successor.fill({ ...target, pace }, (sent) =>
           this.#show(asked, `is being filled, ${Math.floor((sent.bytes / Math.max(1, sent.total)) * 100)} %`),
         ),

@@ -57,7 +57,7 @@ interface Transfer {
 }
 
 export class MemoryTransfers {
-  readonly #options: Pick<ExecutorOptions, "trace" | "dialNode" | "self" | "runs">;
+  readonly #options: Pick<ExecutorOptions, "trace" | "dataNetwork" | "self" | "runs">;
   readonly #vms: LocalVms;
   readonly #progress: Pick<VolumeTransfers, "show" | "showText" | "hide">;
   readonly #report: (event: VmEvent) => void;
@@ -67,7 +67,7 @@ export class MemoryTransfers {
   #lastId = 0;
 
   constructor(
-    options: Pick<ExecutorOptions, "trace" | "dialNode" | "self" | "runs">,
+    options: Pick<ExecutorOptions, "trace" | "dataNetwork" | "self" | "runs">,
     vms: LocalVms,
     progress: Pick<VolumeTransfers, "show" | "showText" | "hide">,
     report: (event: VmEvent) => void,
@@ -83,10 +83,10 @@ export class MemoryTransfers {
     { from, question, diskMib }: Extract<Request, { kind: "fetch-memory" }>,
     signal: AbortSignal,
   ): Promise<ResultOf<"fetch-memory">> {
-    const { dialNode, trace, runs } = this.#options;
+    const { dataNetwork, trace, runs } = this.#options;
     const handle = this.#vms.handleOf(question.uuid);
     const memory = handle?.memory;
-    const source = memory === undefined ? null : dialNode(from, dialMs);
+    const source = memory === undefined ? null : await dataNetwork.dial(from, dialMs);
     if (memory === undefined || source === null)
       throw new UserError("UNREACHABLE", `node ${from} cannot be asked for the memory`);
     signal.addEventListener("abort", () => source.close(), { once: true });
@@ -107,6 +107,7 @@ export class MemoryTransfers {
     const openDisk = (): Duplex => source.openDisk({ ...question, clock: trace.clock });
     let arrival: VolumeArrival | null = null;
     try {
+      signal.throwIfAborted();
       if (diskMib > 0) arrival = await VolumeArrival.begin(runs.of(question.uuid), memory, openDisk);
       await memory.receive(pieces());
       if (pausedSinceMs === null) throw new UserError("DRIVER_FAILED", "the source did not send all of the memory");

@@ -3,9 +3,7 @@
 import { randomBytes } from "node:crypto";
 
 import { UserError } from "../../../base/errors.ts";
-import type { NodeId } from "../../../core/state-machine/model/records.ts";
 import type { Connection } from "../../../transport/client.ts";
-import type { DialNode } from "../../host/connections.ts";
 
 /** A connection takes only 1 MiB for each round trip, so a large burst uses several. */
 const partBytes = 512 * 1024;
@@ -15,15 +13,14 @@ const callMs = 60_000;
 const answers: ReadonlySet<string> = new Set(["CONFLICT", "NOT_FOUND"]);
 
 export async function withPadding<T>(
-  dialNode: DialNode,
-  node: NodeId,
+  dial: (timeoutMs: number) => Promise<Connection | null>,
   work: (send: (bytes: number) => Promise<void>) => Promise<T>,
 ): Promise<T> {
-  const connections: (Connection | null)[] = [];
+  const connections: Promise<Connection | null>[] = [];
   const filler = randomBytes(partBytes); // a tunnel would compress zeros
   const sendPart = async (index: number, bytes: number): Promise<void> => {
-    const connection = (connections[index % mostConnections] ??= dialNode(node, callMs));
-    if (connection === null) throw new UserError("UNREACHABLE", `the address of node ${node} is not known`);
+    const connection = await (connections[index % mostConnections] ??= dial(callMs));
+    if (connection === null) throw new UserError("UNREACHABLE", "the address of the other node is not known");
     await connection.vm.linkCopy({ step: "check", padding: filler.subarray(0, bytes) }).catch((error: unknown) => {
       if (!(error instanceof UserError && answers.has(error.code))) throw error;
     });
@@ -34,6 +31,6 @@ export async function withPadding<T>(
       await Promise.all(Array.from({ length }, (_, index) => sendPart(index, Math.ceil(bytes / length))));
     });
   } finally {
-    for (const connection of connections) connection?.close();
+    for (const connection of await Promise.all(connections)) connection?.close();
   }
 }

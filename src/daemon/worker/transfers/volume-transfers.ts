@@ -30,7 +30,7 @@ const shownMs = 60_000;
 const finalCodes: ReadonlySet<string> = new Set(["DISK_FULL", "DISK_FAILED", "NOT_FOUND"]);
 
 export class VolumeTransfers {
-  readonly #options: Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "log">;
+  readonly #options: Pick<ExecutorOptions, "self" | "runs" | "state" | "dataNetwork" | "log">;
   readonly #vms: LocalVms;
   readonly #doing = new Map<string, { readonly text: string; readonly untilMs: number }>();
   /**
@@ -39,7 +39,7 @@ export class VolumeTransfers {
    */
   readonly #reached = new Map<string, { readonly move: number; bytes: number }>();
 
-  constructor(options: Pick<ExecutorOptions, "self" | "runs" | "state" | "dialNode" | "log">, vms: LocalVms) {
+  constructor(options: Pick<ExecutorOptions, "self" | "runs" | "state" | "dataNetwork" | "log">, vms: LocalVms) {
     this.#options = options;
     this.#vms = vms;
   }
@@ -66,12 +66,12 @@ export class VolumeTransfers {
   /** Copies the volume to this worker. */
   async fetch(request: Extract<Request, { kind: "copy-volume" }>, signal: AbortSignal): Promise<VolumeReceived> {
     const { from, name, uuid, move } = request;
-    const { dialNode, runs, log } = this.#options;
+    const { dataNetwork, runs, log } = this.#options;
     if (request.isInSync && (await this.#isHere(uuid))) {
       log.info("the disk of a VM is here as its replica", { vm: name, uuid });
       return { kind: "complete" };
     }
-    const source = dialNode(from, dialMs);
+    const source = await dataNetwork.dial(from, dialMs);
     if (source === null)
       return { kind: "interrupted", reason: `the address of node ${from} is not known`, hasAdvanced: false };
     const before = this.#reached.get(uuid);

@@ -133,6 +133,11 @@ export class QemuLink implements VmLink {
     return typeof link === "string" ? link : null;
   }
 
+  async storedHost(): Promise<string | null> {
+    const { host } = (await readJson(this.#own, "link.json")) ?? {};
+    return typeof host === "string" ? host : null;
+  }
+
   /** Must be called with every event of QEMU. It delays repeated events, so one may be about the former link. */
   noteEvent({ event, data, timeMs }: QmpEvent): void {
     if (event === "BLOCK_IO_ERROR" || event === "RESUME") this.#keepsFailedWrite = event !== "RESUME";
@@ -169,14 +174,14 @@ export class QemuLink implements VmLink {
       return true;
     });
     if (isDone) return;
-    if (this.onGrowth !== null) return this.onGrowth({ bytes, relink: (target) => this.#relink(target, work) });
+    if (this.onGrowth !== null) return this.onGrowth({ bytes, relink: (target) => this.relink(target, work) });
     throw new UserError("CONFLICT", "the replica of the disk is being filled", {
       next: "The VM gets its disks as soon as that has ended.",
     });
   }
 
-  /** NBD cannot change the size of a connection, so the link gets another one while the guest stands still. */
-  #relink(target: CopyTarget, work: () => Promise<void>): Promise<void> {
+  /** NBD cannot change the size of a connection, so growth needs another one, too. */
+  relink(target: CopyTarget, work?: () => Promise<void>): Promise<void> {
     const relink = async (): Promise<void> => {
       await this.successor.endIfAny();
       await writeJson(this.#dir, pauseMarkers["awaits-link"], { since: target.since });
@@ -184,13 +189,16 @@ export class QemuLink implements VmLink {
       await this.#nodes.leaveFlushed();
       await this.#changes.forget();
       await this.#nodes.disconnect();
-      await work();
+      await work?.();
       await writeKey(this.#own.path, target.key);
       await this.#nodes.connect(target);
-      await writeJson(this.#own, "link.json", { link: target.link });
+      await writeJson(this.#own, "link.json", { link: target.link, host: target.host });
       await this.#enterEqual(target.link);
     };
-    return this.#queue.run(() => this.#stopEqualFor(relink));
+    return this.#queue.run(async () => {
+      if (this.#pause.has("leaving")) throw failure("the VM moves to another worker");
+      return this.#stopEqualFor(relink);
+    });
   }
 
   /**
@@ -321,7 +329,7 @@ export class QemuLink implements VmLink {
       if ((await this.#status()) === "io-error") throw failure("the guest waits for its own disk");
     });
     await this.#nodes.requireSupport();
-    await writeJson(this.#own, "link.json", { link: target.link });
+    await writeJson(this.#own, "link.json", { link: target.link, host: target.host });
     await this.#nodes.connect(target);
   }
 
@@ -354,7 +362,7 @@ export class QemuLink implements VmLink {
     const round = async (): Promise<void> => {
       const next = await receiver.apply(await this.#sendDirty(target, receiver, (send) => jobs.lastRound(send)));
       await writeKey(this.#own.path, next.key);
-      await writeJson(this.#own, "link.json", { link: next.link });
+      await writeJson(this.#own, "link.json", { link: next.link, host: next.host });
       await receiver.watched(next, async () => {
         await this.#nodes.connect(next);
         const unsentBytes = await this.#unsent(file);
@@ -420,7 +428,7 @@ export class QemuLink implements VmLink {
     await writeKey(this.#own.path, target.key);
     await this.#nodes.requireSupport();
     await this.#nodes.connect(target);
-    await writeJson(this.#own, "link.json", { link: target.link });
+    await writeJson(this.#own, "link.json", { link: target.link, host: target.host });
     // Safe to write early: only a guest that has run can shut down cleanly, and it runs only with this link or after
     // `detach`.
     await writeJson(this.#own, "linked.json", { since: target.since });

@@ -41,7 +41,9 @@ export function wallTable(owner: string): string {
   return `inet ${wallPrefix}${createHash("sha256").update(owner).digest("hex").slice(0, 8)}`;
 }
 
-function nodeRules({ openings, isEnforced }: WallPlan, parts: WallParts): readonly string[] {
+const refusal = ["meta l4proto tcp reject with tcp reset", "reject"];
+
+function nodeRules({ openings, isEnforced, closed }: WallPlan, parts: WallParts): readonly string[] {
   const { linkMark, resolverRules, admitsCeph, exemptUsers } = parts;
   const opened = openings.flatMap(({ addresses, protocol, ports }) => {
     const ranges = ports.map(({ first, last }) => (first === last ? first : `${first}-${last}`)).join(", ");
@@ -57,7 +59,9 @@ function nodeRules({ openings, isEnforced }: WallPlan, parts: WallParts): readon
     ...opened,
     // The other table refuses these.
     "fib daddr type local accept",
-    ...(isEnforced ? [...exempt, "meta l4proto tcp reject with tcp reset", "reject"] : ["goto passed"]),
+    ...exempt,
+    ...(isEnforced ? refusal : addressMatches(closed).flatMap((to) => refusal.map((rule) => `${to} ${rule}`))),
+    ...(isEnforced ? [] : ["goto passed"]),
   ];
 }
 

@@ -93,6 +93,7 @@ test("every argument that names a VM, service, task, image, node, key or context
     "project:set name",
     "user:add name",
     "user:remove name",
+    "user:reset-factor name",
     "user:revoke name",
     "user:set name",
     "user:token name",

@@ -91,7 +91,9 @@ beforeEach(async () => {
   const { vms, options } = await startedWorker({
     self: "n1",
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
-    dialNode: (node: string) => (node === "n1" ? connectClient(address, { timeoutMs: 5_000, node }) : null),
+    dataNetwork: {
+      dial: async (node: string) => (node === "n1" ? connectClient(address, { timeoutMs: 5_000, node }) : null),
+    },
   });
   vms.hasJob = () => isRunning;
   const views = new PointInTimeViews(options, vms);

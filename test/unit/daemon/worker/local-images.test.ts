@@ -20,22 +20,22 @@ const image = {
 } as unknown as ImageRecord;
 
 test("the disk of an image is fetched only for a VM without a disk", async () => {
-  const dialNode = vi.fn<LocalImageOptions["dialNode"]>(() => null);
+  const dial = vi.fn<LocalImageOptions["dataNetwork"]["dial"]>(async () => null);
   const execute = vi.fn<() => Promise<never>>(() => Promise.reject(new Error("not the leader")));
   const options = {
     self: "n1",
     state: emptyState,
     store: new ImageStore(scratch),
-    dialNode,
+    dataNetwork: { dial },
     requests: { execute },
     log: { warn: vi.fn<() => void>() },
   };
   const images = new LocalImages(options as unknown as LocalImageOptions);
   const ensuring = { signal: new AbortController().signal, thorough: false, onProgress: () => undefined };
   await images.ensure(image, { ...ensuring, needsDisk: false });
-  expect(dialNode).not.toHaveBeenCalled();
+  expect(dial).not.toHaveBeenCalled();
   // This node does not become a holder of an image that it does not have.
   expect(execute).not.toHaveBeenCalled();
   await expect(images.ensure(image, ensuring)).rejects.toThrow(/the disk of the image debian .* is absent/);
-  expect(dialNode).toHaveBeenCalled();
+  expect(dial).toHaveBeenCalled();
 });

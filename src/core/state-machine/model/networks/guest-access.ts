@@ -60,6 +60,8 @@ export interface WallPlan {
   readonly addresses: readonly string[];
   readonly openings: readonly Opening[];
   readonly isEnforced: boolean;
+  /** The data addresses among them. They have no openings, and no trial. */
+  readonly closed: readonly string[];
 }
 
 /** Reads `[NODE:]PORT[-PORT][/udp]`. Returns null if the text is not valid. */

@@ -15,6 +15,10 @@ export interface NodeFacts {
   readonly suspendsFailovers?: boolean | undefined;
   readonly pools?: readonly WorkerPool[] | undefined;
   readonly clockOffsetMs?: number | undefined;
+  /** Its data address, if it cannot listen there. */
+  readonly unboundAddress?: string | undefined;
+  /** The names of the nodes whose data takes the first network. */
+  readonly detours?: readonly string[] | undefined;
 }
 
 /** An election is over long before this time. */
@@ -74,6 +78,17 @@ export const nodeTroubleTable: TroubleTable<NodeFacts> = {
           detail: `${freeMib} of ${totalMib} MiB are free`,
         })),
     incident: { kind: "pool-filling", afterMs: 0 },
+  },
+  "data-network": {
+    label: "data network fails",
+    severity: "warning",
+    predicate: ["does not use its data network", "do not use their data network"],
+    find: ({ unboundAddress, detours = [] }) => {
+      if (unboundAddress !== undefined)
+        return `it cannot listen at ${unboundAddress}; check that its machine has this address, and that the port is free`;
+      const check = "check the link, and that the ports of the daemon and of replicas are open on it";
+      return detours.length === 0 ? undefined : `data for ${detours.join(", ")} takes the first network; ${check}`;
+    },
   },
   "wrong-clock": {
     label: "wrong clock",

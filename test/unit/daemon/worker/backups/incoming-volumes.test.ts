@@ -41,7 +41,7 @@ async function worker() {
   const given = {
     self: "n1",
     runs: openRunDirectories({ dataDir: root } as DaemonConfig),
-    dialNode: () => null,
+    dataNetwork: { dial: async () => null },
   };
   const { vms, options } = await startedWorker(given, { uuid: source, handle: running });
   const views = new PointInTimeViews(options, vms);
