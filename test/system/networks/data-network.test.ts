@@ -96,7 +96,7 @@ describe.skipIf(reason !== null)("a second network", () => {
   step("what is no data address is refused, and one that the machine lacks is a trouble", async () => {
     for (const wrong of ["nas.example", "0.0.0.0", "127.0.0.1", n2.host, `${dataOf(n1)}:0`])
       expectRefusal(await n1.cli(...readdress, `n1=${wrong}`), 2, "INVALID_ARGUMENT", /address/);
-    expectRefusal(await n1.cli(...readdress, `n1=${dataOf(n2)}`), 4, "CONFLICT", /two nodes/);
+    expectRefusal(await n1.cli(...readdress, `n1=${dataOf(n2)}`), 6, "CONFLICT", /two nodes/);
     await withoutExclusion(async () => {
       await n1.json(...readdress, "n1=203.0.113.1");
       await troubleIs(/^n1 data-network: it cannot listen at 203.0.113.1:7100[^\n]*$/);
@@ -127,8 +127,8 @@ describe.skipIf(reason !== null)("a second network", () => {
 
   step("images and migrations take it", async () => {
     const file = join(run.directory, "random.raw");
-    writeFileSync(file, Buffer.concat([bootDisk("up"), randomBytes(8 * 2 ** 20)]));
-    await n1.json("image", "import", file, "--name", "random");
+    writeFileSync(file, Buffer.concat([bootDisk("it is up\n"), randomBytes(8 * 2 ** 20)]));
+    await n1.json("image", "import", file, "--name", "random", "--ready", "is up");
     const creation = ["vm", "create", "cold", "--image", "random", "--node", "n2", ...patience];
     expect(await carrierOf(8, () => n1.json(...creation))).toBe("data");
     await n1.json("vm", "stop", "cold", "--force", ...patience);

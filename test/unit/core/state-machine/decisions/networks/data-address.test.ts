@@ -1,16 +1,21 @@
 import { expect, test } from "vitest";
 import { ownDetours } from "../../../../../../src/core/state-machine/decisions/networks/data-address.ts";
+import type { Command } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { dataNetworkLevel } from "../../../../../../src/core/state-machine/model/level.ts";
 import { wallPlan } from "../../../../../../src/core/worker/node-wall.ts";
 import { wallRules } from "../../../../../../src/drivers/qemu/network/node-wall.ts";
-import { StateLog } from "../../state-log.ts";
+import { name, StateLog } from "../../state-log.ts";
 
 const at = (last: number): string => `198.51.100.${last}:7100`;
-const set = (wanted: Record<string, number | null>) => ({
+const set = (wanted: Record<string, number | null>): Command => ({
   kind: "data-addresses",
-  changes: Object.entries(wanted).map(([node, last]) => ({ node, name: node, ...(last && { address: at(last) }) })),
+  changes: Object.entries(wanted).map(([node, last]) => ({
+    node,
+    name: name(node),
+    ...(last && { address: at(last) }),
+  })),
 });
-const report = (last: number, found: object) => ({
+const report = (last: number, found: object): Command => ({
   kind: "data-report",
   node: `n${last}`,
   address: at(last),
