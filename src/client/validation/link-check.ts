@@ -25,12 +25,13 @@ export async function checkLinks(run: ValidationRun, source: Worker, target: Wor
   });
 }
 
-export function linkFinding([first, data]: readonly MeasuredLink[]): Finding {
+function linkFinding([first, data]: readonly MeasuredLink[]): Finding {
   const next = "Check the addresses, the cable, the MTU of the switch, and that the port of the daemon is open.";
   if (first === undefined || data === undefined) return failed("the daemon has not measured both networks", next);
   if (first.failure !== "") return failed(`the first network fails: ${first.failure}`, next);
   if (data.failure !== "") return failed(`the data network fails: ${data.failure}`, next);
-  const [one, other] = [figuresOf(first), figuresOf(data)];
+  const one = figuresOf(first);
+  const other = figuresOf(data);
   const text = ({ mib, ms }: typeof one): string => `${mib} MiB/s with a round trip of ${ms} ms`;
   return passed(`the first network carries ${text(one)}, the data network ${text(other)}`, {
     firstMibPerSecond: one.mib,

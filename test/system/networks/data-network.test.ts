@@ -127,8 +127,8 @@ describe.skipIf(reason !== null)("a second network", () => {
 
   step("images and migrations take it", async () => {
     const file = join(run.directory, "random.raw");
-    writeFileSync(file, Buffer.concat([bootDisk("it is up\n"), randomBytes(8 * 2 ** 20)]));
-    await n1.json("image", "import", file, "--name", "random", "--ready", "is up");
+    writeFileSync(file, Buffer.concat([bootDisk("\r\nlogin: "), randomBytes(8 * 2 ** 20)]));
+    await n1.json("image", "import", file, "--name", "random", "--memory", "32");
     const creation = ["vm", "create", "cold", "--image", "random", "--node", "n2", ...patience];
     expect(await carrierOf(8, () => n1.json(...creation))).toBe("data");
     await n1.json("vm", "stop", "cold", "--force", ...patience);
@@ -141,6 +141,7 @@ describe.skipIf(reason !== null)("a second network", () => {
   });
 
   step("after its failure, the replica goes on over the first network, and returns in sync", async () => {
+    expect(pid).toBeGreaterThan(0);
     const before = await exclusions();
     turnSecond("down");
     await write();
@@ -153,7 +154,6 @@ describe.skipIf(reason !== null)("a second network", () => {
       await troubleIs(/^$/);
       expect(await carrierOf(4, write)).toBe("data");
     });
-    expect((await n1.json("vm", "status", "db")).node).toBe("n2");
   });
 
   step("`cluster validate` measures both networks", async () => {

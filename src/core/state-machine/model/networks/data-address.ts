@@ -6,9 +6,9 @@
 import { isIdentifier, isListOf, isMessage, isName, isShape, isTrue, type Shape, shape } from "../check-value.ts";
 import type { Name, NodeId } from "../names.ts";
 
-export const mostDataAddresses = 1_024;
+const mostDataAddresses = 1_024;
 
-export interface DataReport {
+interface DataReport {
   /** The nodes with a data address whose data takes the first network. Sorted. */
   readonly detours?: readonly NodeId[];
   /** The daemon cannot listen at the address. */
