@@ -17,7 +17,7 @@ import { useRun } from "../support/run.ts";
 import { missingForSmallMachines, SmallMachine } from "../support/small-machine.ts";
 import { story } from "../support/story.ts";
 
-const reason = missingForQemu() ?? missingProgram("ip", "nft", "tc") ?? missingForSmallMachines() ?? null;
+const reason = missingForQemu() ?? missingProgram("ip", "nft") ?? missingForSmallMachines() ?? null;
 if (reason !== null) process.stdout.write(`no data network is tried: ${reason}\n`);
 
 const run = useRun();
@@ -154,18 +154,6 @@ describe.skipIf(reason !== null)("a second network", () => {
       await troubleIs(/^$/);
       expect(await carrierOf(4, write)).toBe("data");
     });
-  });
-
-  step("`cluster validate` measures both networks", async () => {
-    for (const node of [n1, n2]) node.do("tc qdisc add dev eth1 root tbf rate 160mbit burst 64kb latency 200ms");
-    const { json } = await n1.cli("cluster", "validate", "--worker", "n2", "--json");
-    const links = json.checks.filter(({ check }: Json) => check === "links");
-    expect(links).toMatchObject([{ outcome: "passed" }, { outcome: "passed" }]);
-    for (const { figures } of links) {
-      expect(figures.firstMibPerSecond).toBeGreaterThan(0);
-      expect(figures.dataMibPerSecond).toSatisfy((mib: number) => mib > 0 && mib <= 25);
-    }
-    expect((await n1.cli("events")).stdout).not.toMatch(/lease-expired/);
   });
 
   step("if only the ports of replicas are closed on it, the replica stays where it is", async () => {

@@ -9,7 +9,7 @@ import { type CheckResult, subjectText } from "../../../src/client/validation/re
 import { missingProgram } from "../../optional-programs.ts";
 import { steadyLeader } from "./cluster.ts";
 import { always, eventually } from "./eventually.ts";
-import { makeNetwork } from "./machine-network.ts";
+import { addSecondBridge, makeNetwork } from "./machine-network.ts";
 import { type Json, parseJson, programFile } from "./program.ts";
 import { missingForQemu } from "./qemu-here.ts";
 import { useRun } from "./run.ts";
@@ -59,6 +59,14 @@ export class ValidatedMachines {
   async boot(machine: SmallMachine, flags: readonly string[] = []): Promise<void> {
     await machine.switchOn();
     await machine.startDaemon([...(steadyLeader.flags ?? []), ...patience, ...flags]);
+  }
+
+  /** Gives n1 and n2 a data network of 19 MiB/s. */
+  async addDataNetwork(): Promise<void> {
+    addSecondBridge({ [`${this.#prefix}-n1`]: "198.51.100.1", [`${this.#prefix}-n2`]: "198.51.100.2" });
+    for (const one of [this.n1, this.n2])
+      one.do("tc qdisc add dev eth1 root tbf rate 160mbit burst 64kb latency 200ms");
+    await this.n1.json("cluster", "readdress", "--data-network", "n1=198.51.100.1", "n2=198.51.100.2", ...patience);
   }
 
   /** Returns the directory of the new pool `fast`. */
@@ -176,7 +184,7 @@ const ofPairs = ["n1 → n2", "n2 → n3", "n3 → n1"].flatMap((pair) =>
   ["network", "replica", "live-migration", "disk-migration"].map((check) => `${check} ${pair}`),
 );
 
-/** Expects that exactly these checks have failed, and all others have passed. Only KVM may be missing. */
+/** Expects that exactly these checks have failed, and all others have passed. KVM and `links` are left out. */
 export function expectFailures(
   validated: Validated,
   failures: readonly string[],
@@ -185,7 +193,7 @@ export function expectFailures(
   const { status, output } = validated;
   const all = [...ofWorkers, ...ofPairs, "disk n2, pool fast", "snapshot n1", "backup n1", "traces"];
   expect(subjectsWith(validated, "failed"), output).toEqual([...failures].sort());
-  const passed = subjectsWith(validated, "passed").filter((subject) => !subject.startsWith("kvm"));
+  const passed = subjectsWith(validated, "passed").filter((subject) => !/^(?:kvm|links)/.test(subject));
   expect(passed, output).toEqual(all.filter((subject) => ![...failures, ...skipped].includes(subject)).sort());
   expect(subjectsWith(validated, "skipped"), output).toEqual(expect.arrayContaining([...skipped]));
   expect(status).toBe(failures.length === 0 ? 0 : 1);

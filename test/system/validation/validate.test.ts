@@ -37,6 +37,7 @@ const step = story("an operator validates a healthy cluster", { skip: reason !==
 step("the cluster has a VM, a target of notifications, and secrets of each kind", async () => {
   await machines.form(["--reboot-command", "false --password MARKER-of-a-setting"]);
   await machines.addPool(n2);
+  await machines.addDataNetwork();
   await ask("kv", "put", "/app/setting", "MARKER-of-a-value");
   await ask("notify", "add", "chat", "--webhook", "http://127.0.0.1:1/MARKER-of-a-webhook");
   const login = ["--smtp-user", "ops", "--password-file", fileWith("password", "MARKER-of-a-password")];
@@ -73,6 +74,9 @@ step("all checks pass, and a second run at the same time is refused", async () =
   expect(checks["live-migration n1 → n2"]?.figures?.["pauseMs"]).toBeGreaterThan(0);
   expect(checks["disk-migration n1 → n2"]?.figures?.["pauseMs"]).toBeGreaterThan(0);
   expect(checks["network n1 → n2"]?.figures?.["lossPercent"]).toBe(0);
+  const { firstMibPerSecond, dataMibPerSecond } = checks["links n1 → n2"]?.figures ?? {};
+  expect([firstMibPerSecond! > 0, dataMibPerSecond! > 0 && dataMibPerSecond! <= 25]).toEqual([true, true]);
+  expect(checks["links n2 → n3"]).toMatchObject({ outcome: "warning", text: expect.stringMatching(/^n3 has no/) });
   expect(validated.output).not.toMatch(/^warning:|The report lacks/m);
   expect(validated.output).toContain("It has no key, token, password, user data or KV value");
 });

@@ -25,8 +25,8 @@ test("the gate of a release runs on each platform that the manual calls tested",
   expect(commands).toEqual(expect.arrayContaining(tested.map(({ platform }) => `.ci/root ${argumentFor(platform)}`)));
 });
 
-test("the manual says how to put the one address of a node on a bond", () => {
-  expect(section("One address for each node")).toMatch(/iface bond0[^]*address \d[^]*--listen/);
+test("the manual says how to put the first address of a node on a bond", () => {
+  expect(section("The address of a node")).toMatch(/iface bond0[^]*address \d[^]*--listen/);
 });
 
 test("the README's cost of a replica is that of the benchmark of overlapping writes", () => {
