@@ -11,14 +11,15 @@ export function setDataAddresses(daemon: DaemonSession, addresses: MemberAddress
   });
 }
 
-/** For a node that has just become a member. */
-export async function setOwnDataAddress(daemon: DaemonSession, address: string | undefined): Promise<void> {
-  if (address === undefined) return;
+/** For a node that has just become a member. Returns whether its address has changed. */
+export async function setOwnDataAddress(daemon: DaemonSession, address: string | undefined): Promise<boolean> {
+  if (address === undefined) return false;
   const { name: node } = await daemon.read((client, options) => client.cluster.nodeStatus({}, options));
-  await setDataAddresses(daemon, [{ node, address }]).catch((error: unknown) => {
+  const { changed } = await setDataAddresses(daemon, [{ node, address }]).catch((error: unknown) => {
     if (!(error instanceof UserError)) throw error;
     throw new UserError(error.code, `${node} is a member, but has not got its data address: ${withAdvice(error)}`, {
       next: `Then run \`blixard cluster readdress --data-network ${node}=ADDRESS\`.`,
     });
   });
+  return changed.length > 0;
 }

@@ -24,6 +24,7 @@ const names = ["n1", "n2", "n3"] as const;
 const spaceOf = (name: string): string => `blixard-first-${process.pid}-${name}`;
 const dataOf = (name: string): string => join(run.directory, name);
 const waitMs = 180_000;
+let tokenOfSecond = "";
 let removeNetwork: (() => void) | undefined;
 
 function on(name: string, line: string, environment = {}): Promise<Outcome> {
@@ -55,6 +56,7 @@ step("init checks the machine before it changes anything", async () => {
   const lacking = await on("n1", `init --data-dir ${dataOf("n1")}`, { PATH: "/nonexistent" });
   expectRefusal(lacking, 1, "DRIVER_UNAVAILABLE", /apt-get install .*qemu-system-x86 qemu-utils/);
   expectRefusal(await setUp("n1", "init --listen 192.0.2.77"), 2, "INVALID_CONFIG", /has no such address/);
+  expectRefusal(await setUp("n1", "init --data-address 198.51.100.1"), 2, "INVALID_CONFIG", /has no address 198/);
   expect(existsSync(dataOf("n1"))).toBe(false);
 });
 
@@ -91,7 +93,7 @@ step("a cluster on loopback warns, and grows after a new address", async () => {
 
 step("a server and a witness join with one command each", async () => {
   const { stdout, stderr } = succeeded(await on("n1", "cluster token n2"));
-  const token = stdout.trim();
+  const token = (tokenOfSecond = stdout.trim());
   expect([stdout, stderr]).toEqual([`${token}\n`, expect.stringContaining(`blixard join ${token}\n`)]);
   expectRefusal(await on("n1", `join ${token}`), 6, "CONFLICT", /on the new machine/);
   expectRefusal(await setUp("n2", `join ${token.slice(0, -3)}`), 2, "INVALID_ARGUMENT", /malformed/);
@@ -105,6 +107,23 @@ step("a server and a witness join with one command each", async () => {
   expect(third).toMatchObject({ address: "192.0.2.3:7100", role: "voter", worker: null });
   expect(await json("n3", "init")).toMatchObject({ changed: false, worker: null });
   expect((await json("n3", "worker list")).workers.map(({ name }: Json) => name).sort()).toEqual(["n1", "n2"]);
+});
+
+step("`init` and `join` take a data address", async () => {
+  for (const [at, line] of ["init", `join ${tokenOfSecond}`].entries()) {
+    const address = `198.51.100.${at + 1}`;
+    execFileSync("ip", ["-n", spaceOf(names[at]!), "address", "add", `${address}/24`, "dev", "eth0"]);
+    for (const changed of [true, false])
+      expect(await json(names[at]!, `${line} --data-address ${address}`)).toMatchObject({ changed });
+  }
+  const { members } = await json("n3", "cluster members --consistent");
+  expect(members.flatMap(({ dataAddress }: Json) => dataAddress ?? []).sort()).toEqual([
+    "198.51.100.1:7100",
+    "198.51.100.2:7100",
+  ]);
+  await json("n3", "cluster readdress --data-network n1=none n2=none");
+  for (const at of [0, 1])
+    execFileSync("ip", ["-n", spaceOf(names[at]!), "address", "del", `198.51.100.${at + 1}/24`, "dev", "eth0"]);
 });
 
 step("all machines move to another subnet, and the network and the replica follow", async () => {

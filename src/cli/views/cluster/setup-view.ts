@@ -16,6 +16,7 @@ export interface MachineSetup {
   readonly worker: WorkerView | null;
   /** The worker is new. */
   readonly isRegistered: boolean;
+  readonly hasNewDataAddress: boolean;
   readonly warnings: readonly string[];
 }
 
@@ -36,7 +37,7 @@ export function machineSetUp(setup: MachineSetup): Answer {
   const members = status.groups[0]?.members ?? [];
   const role = members.find(({ id }) => id === nodeId)?.role ?? "learner";
   const web = status.web?.url || null;
-  const changed = startedBy !== null || entered !== null || isRegistered;
+  const changed = startedBy !== null || entered !== null || isRegistered || setup.hasNewDataAddress;
   const unchanged = `${name} is a member of its cluster already${changed ? "" : "; nothing was changed"}`;
   const headline =
     entered === null ? unchanged : `${name} has ${entered === "founded" ? "created a" : "joined the"} cluster`;

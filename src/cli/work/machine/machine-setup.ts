@@ -1,12 +1,14 @@
 /** `init` and `join`: from a machine without a daemon to a member that runs VMs. Each step is skipped if it is done. */
 
+import { once } from "node:events";
+import { createServer } from "node:net";
 import { loopbackAddressOf } from "../../../base/os/loopback-name.ts";
-import { parseAddress } from "../../../transport/address.ts";
+import { parseAddress, parseDataAddress } from "../../../transport/address.ts";
 import { UserError, withAdvice } from "../../../base/errors.ts";
 import { titleOf } from "../../../base/workload-name.ts";
 import type { StoredNode } from "../../../daemon/host/machine-check.ts";
 import type { JoinRequest } from "../../../daemon/host/standing.ts";
-import { fallBack, recover } from "../../../base/os/expected-errors.ts";
+import { fallBack, recover, succeeds } from "../../../base/os/expected-errors.ts";
 import { type Invitation, invitationIn } from "../../../transport/access/invitation.ts";
 import type { NodeStatusResponse, WorkerView } from "../../../transport/messages.generated.ts";
 import { clockProblem } from "../../../client/logins/clock-difference.ts";
@@ -151,14 +153,15 @@ async function withDaemon(
   options: SetupOptions & Pick<WantedDaemon, "defaultName" | "defaultHost" | "prepare">,
   work: (daemon: DaemonSession, before: NodeStatusResponse) => Promise<Steps>,
 ): Promise<MachineSetup> {
-  const { timeoutMs, notify } = options;
+  const { timeoutMs, notify, dataAddress } = options;
+  if (dataAddress !== undefined) await requireOwnAddress(dataAddress);
   const started: MachineDaemon = await ensureDaemon({ ...options, timeoutMs: timeoutMs ?? defaultWaitMs });
   for (const warning of started.warnings) notify(`warning: ${warning}`);
   const daemon = commandSession({ address: started.at, timeoutMs: timeoutMs ?? null, notify: () => {} });
   const status = () => daemon.read((client, call) => client.cluster.nodeStatus({ evenIfRetired: true }, call));
   try {
     const steps = await work(daemon, await status());
-    await setOwnDataAddress(daemon, options.dataAddress);
+    const hasNewDataAddress = await setOwnDataAddress(daemon, dataAddress);
     // The setup has succeeded, so an error of the web console must not fail the command.
     const { servers } = await settledWeb(daemon).catch(fallBack({ servers: [] }, "UserError"));
     const after = await status();
@@ -168,10 +171,18 @@ async function withDaemon(
     for (const { reason, next } of runsVms ? await options.check.pcObstacles(after.dataDir) : [])
       notify(`warning: ${reason}. ${next}`);
     const isOnLoopback = (await loopbackAddressOf(parseAddress(after.address).host)) !== null;
-    return { ...started, ...steps, status: after, isOnLoopback };
+    return { ...started, ...steps, status: after, isOnLoopback, hasNewDataAddress };
   } finally {
     daemon.close();
   }
+}
+
+async function requireOwnAddress(address: string): Promise<void> {
+  const server = createServer().listen(0, parseDataAddress(address, 1).host);
+  if (await succeeds(once(server, "listening"), "EADDRNOTAVAIL")) return void server.close();
+  throw new UserError("INVALID_CONFIG", `this machine has no address ${address}; nothing was changed`, {
+    next: "Give --data-address one of the addresses that `ip address` shows.",
+  });
 }
 
 /** A worker that exists keeps its sizes and labels. */
