@@ -204,7 +204,9 @@ async function userCalls({ row, name, node, command, client: { cluster } }: Roun
   await row("Cluster.GetFailover", () => cluster.getFailover({}));
   await row("Cluster.GetGuestAccess", () => cluster.getGuestAccess({}));
   await row("Cluster.SetGuestAccess", () => cluster.setGuestAccess({ ...newId(), allow: ["9100"] }));
-  await row("Cluster.SetDataAddresses", () => cluster.setDataAddresses({ ...newId(), addresses: [{ node: node.name }] }));
+  await row("Cluster.SetDataAddresses", () =>
+    cluster.setDataAddresses({ ...newId(), addresses: [{ node: node.name }] }),
+  );
   await row("Cluster.SetFailover", () => cluster.setFailover({ ...newId(), afterMs: 0 }));
   await row("Cluster.PlanMaintenance", () => cluster.planMaintenance({ reboot: true }));
   await row("Cluster.StartMaintenance", () =>
