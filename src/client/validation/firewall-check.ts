@@ -1,5 +1,6 @@
 /** The check of firewall rules: a guest reaches two ports of another one, and with a rule only one of them. */
 
+import { ignore } from "../../base/os/expected-errors.ts";
 import { sendSettings } from "../vms/vm-set.ts";
 import type { ObservedGuest } from "./observed-guest.ts";
 import { failed, type Finding, passed, skipped } from "./results.ts";
@@ -23,7 +24,9 @@ export async function checkFirewall(
   if (!(await reaches(closedPort, "2 5 15"))) return skipped("the guests cannot reach each other without rules");
 
   const { name, ownerName } = await server.view();
-  await sendSettings(daemon, { name, settings: ["allow"], values: { allow: [`tcp:${openPort}`] } });
+  const rule = { name, settings: ["allow"], values: { allow: [`tcp:${openPort}`] } };
+  // The status has the cause.
+  await sendSettings(daemon, rule).catch(ignore("NOT_IN_FORCE"));
   const problem = await server.until("its worker to read the rule back", ({ status, troubles }) => {
     const [found] = status?.firewall ?? [];
     const hasFailed = troubles.some(({ kind }) => kind === "firewall-failed");
