@@ -155,7 +155,7 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
       await tab.sees("run", "h1");
       if (look === narrow) expect((await tab.page.locator(".top").boundingBox())!.height).toBeLessThan(60);
       await tab.go("Cluster");
-      await tab.sees(/healthy.*votes(VMs)?1.*127\.0\.0\.1.*\d\.\d\.\d/, rowOf("Members", "n3"));
+      await tab.sees(/healthy.*votes(VMs)?2 \(1 stopped\).*127\.0\.0\.1.*\d\.\d\.\d/, rowOf("Members", "n3"));
       await shoot(tab, "members");
       await tab.press("n2", "link");
       await tab.sees(/running/, rowOf("VMs", "db"));

@@ -23,7 +23,11 @@ export async function preferLeader(
     const prefer = () => changes.prefer(node === "" ? null : node, timeoutMs);
     // The first call validates the node. The leader may undo it while a region is preferred, so it is then repeated.
     let changed = await prefer();
-    if (preferredRegionOf(groupMember.state) !== "") changed = await setRegion({}).then(prefer);
+    if (preferredRegionOf(groupMember.state) !== "") {
+      await setRegion({});
+      // The leader may have appended a last preference behind that entry. A further entry commits it.
+      changed = await setRegion({}).then(prefer);
+    }
     return { nodeId: changed.id ?? "", configurationIndex: changed.index, region };
   }
   if (node !== "") throw new UserError("INVALID_ARGUMENT", "a node and a region cannot be combined");
