@@ -66,7 +66,7 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
     await cli("vm create wiki --driver process --node n3 --disk 16 --wait");
     await cli("vm stop wiki --wait");
     await cli("vm migrate wiki --to n2 --wait");
-    await cli("vm create web --node n2 --no-start --network lan --allow tcp:22,from=10.0.0.0/24 --health process");
+    await cli("vm create web --no-start --network lan --allow tcp:22,from=10.0.0.0/24 --health process");
     await cli("snapshot create db before-upgrade");
     mkdirSync(join(run.directory, "backups"));
     await cli(
@@ -155,7 +155,11 @@ describe.skipIf(!hasBrowser || missingForQemu() !== null)("in a browser", () => 
       await tab.sees("run", "h1");
       if (look === narrow) expect((await tab.page.locator(".top").boundingBox())!.height).toBeLessThan(60);
       await tab.go("Cluster");
-      await tab.sees(/healthy.*votes(VMs)?1.*127\.0\.0\.1.*\d\.\d\.\d/, rowOf("Members", "n3"));
+      // The stopped VM `web` is on the worker that was the first to take part in networks.
+      await tab.sees(
+        /healthy.*votes(VMs)?(1|2 \(1 stopped\))\s*(Address)?127\.0\.0\.1.*\d\.\d\.\d/,
+        rowOf("Members", "n3"),
+      );
       await shoot(tab, "members");
       await tab.press("n2", "link");
       await tab.sees(/running/, rowOf("VMs", "db"));
