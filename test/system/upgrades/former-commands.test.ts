@@ -73,8 +73,8 @@ const idsIn = (commands: object): readonly string[] =>
     .sort();
 
 test.skipIf(isSkipped)(`commands of 0.6.0 work with present daemons${reason}`, async () => {
-  // These commands need no daemon either. They refuse backups and traces of a cluster at a later level.
-  const refusing = ["cluster:restore", "trace:show"];
+  // These commands read files themselves. They refuse backups and traces of a cluster at a later level.
+  const refusing = ["backup:files", "backup:test", "cluster:restore", "trace:show"];
   const answers = await answersOf("former-commands", { commands: former, without: [...withoutDaemon, ...refusing] });
   expect(idsIn(answers)).toEqual(idsIn(formerCommands).filter((id) => !refusing.includes(id)));
   // For the same reason, the last check of `cluster validate` counts no steps.
