@@ -80,7 +80,8 @@ export class LinkRenewal {
   get #isAtRest(): boolean {
     const state = this.#options.state();
     const vm = getVmByUuid(state, this.#copy.uuid);
-    return vm?.desired === vm?.observed && vm?.migration === undefined && !successorOf(state, this.#copy.uuid);
+    if (vm === undefined || vm.migration !== undefined) return false;
+    return vm.desired === vm.observed && successorOf(state, vm.uuid) === undefined;
   }
 
   async #renew({ bytes, relink }: VolumeGrowth, failure: string, isWanted: (target: CopyTarget) => boolean) {
