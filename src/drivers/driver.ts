@@ -3,6 +3,7 @@
  * idempotent and have a time limit.
  */
 
+import type { WaitingDisks } from "../core/state-machine/model/disks/guest-layout.ts";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 
@@ -321,13 +322,6 @@ export interface VmFreezer {
 }
 
 export type GuestDisks = Volume & Pick<VmSpec, "cdrom">;
-
-/** Disks that a guest gets, loses or gets in another size only at its next start. */
-export interface WaitingDisks {
-  readonly names: readonly string[];
-  /** Human-readable. */
-  readonly reason: string;
-}
 
 /** Source of a command's stdin. */
 export interface GuestInput {

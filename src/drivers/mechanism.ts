@@ -1,5 +1,6 @@
 /** Interface for the differences between drivers. The common code is in `local-driver.ts` and `supervised-vm.ts`. */
 
+import type { WaitingDisks } from "../core/state-machine/model/disks/guest-layout.ts";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { GuestMachine } from "../core/state-machine/model/vms/qemu-record.ts";
@@ -16,7 +17,6 @@ import type {
   VmLink,
   VmMemory,
   VmStatus,
-  WaitingDisks,
 } from "./driver.ts";
 import type { Agent } from "./guests/guest-agent.ts";
 import type { PointInTimeView, BitmapTracker, WriteTracking } from "./disks/snapshots/point-in-time-view.ts";

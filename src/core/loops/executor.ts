@@ -14,7 +14,7 @@
 
 import { assert } from "../../base/assert.ts";
 import { UserError, withAdvice } from "../../base/errors.ts";
-import type { MoveObstacle } from "../state-machine/decisions/migrations/planned-move.ts";
+import type { MoveFacts } from "../state-machine/decisions/migrations/planned-move.ts";
 import type { VmRecord } from "../state-machine/model/records.ts";
 import type { ReplicatedState } from "../state-machine/state/state.ts";
 import type { TracedClusterStep } from "../../trace/event.ts";
@@ -25,7 +25,7 @@ import { countOutliving } from "../worker/vms/pinned-process.ts";
 import { isFrozen, type LeaseLoss, leaseLossOf } from "../worker/vms/freezer-state.ts";
 import { type JobKind, jobText } from "../worker/vms/job-table.ts";
 import { awaitedJob, runningJobs } from "../worker/vms/jobs.ts";
-import { moveObstacle } from "../worker/vms/memory-source.ts";
+import { moveFacts } from "../worker/vms/memory-source.ts";
 import { step } from "../worker/vms/step.ts";
 import { newWorker, type StepContext, type Worker } from "../worker/vms/worker.ts";
 import { JobGrants, type JobProgress } from "./job-grants.ts";
@@ -164,8 +164,8 @@ export class Executor {
     return leaseLossOf(this.#worker, vm);
   }
 
-  moveObstacle(vm: VmRecord): MoveObstacle | undefined {
-    return moveObstacle(this.#worker, vm);
+  moveFacts(vm: VmRecord): MoveFacts {
+    return moveFacts(this.#worker, vm);
   }
 
   /** Returns the change of the disks that another job delays. The state already shows the new disks. */

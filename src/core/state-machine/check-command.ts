@@ -38,6 +38,7 @@ import { credentialShapes } from "./model/access/credential-record.ts";
 import { imageShapes, manifestProblem } from "./model/vms/image-record.ts";
 import { isLabels, isRegion } from "./model/placement/labels.ts";
 import { isKnownAt, lastLevel, laterFields, overlayLevel, patchLevel } from "./model/level.ts";
+import { isGuestLayout } from "./model/disks/guest-layout.ts";
 import { isSeenGuest, isWorkerQemu } from "./model/vms/qemu-record.ts";
 import { exitReasons } from "./model/records.ts";
 import { isRequestOrigin } from "./model/access/request-origin.ts";
@@ -180,7 +181,7 @@ export const commandShapes: ReadonlyMap<unknown, Shape> = new Map([
     "vm-carry",
     shape(
       { kind: isKind, name: isName },
-      { to: isIdentifier, disk: isTrue, guest: orNull(isSeenGuest), storage: isName },
+      { to: isIdentifier, disk: isTrue, guest: orNull(isSeenGuest), layout: isGuestLayout, storage: isName },
     ),
   ],
   [

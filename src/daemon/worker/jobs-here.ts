@@ -1,9 +1,8 @@
 /** What the worker of a VM says about its jobs. */
 
-import type { MoveObstacle } from "../../core/state-machine/decisions/migrations/planned-move.ts";
+import type { MoveFacts } from "../../core/state-machine/decisions/migrations/planned-move.ts";
 import type { JobStatus } from "../../core/loops/executor.ts";
 
-export interface JobsHere {
+export interface JobsHere extends MoveFacts {
   readonly jobs?: readonly JobStatus[];
-  readonly obstacle?: MoveObstacle;
 }

@@ -17,6 +17,7 @@
  */
 
 import { randomUUID } from "node:crypto";
+import type { WaitingDisks } from "../../core/state-machine/model/disks/guest-layout.ts";
 import type { Guest } from "../../core/state-machine/decisions/migrations/planned-move.ts";
 import { disksOf } from "../../core/state-machine/model/disks/volume-layout.ts";
 import type { VmRecord } from "../../core/state-machine/model/records.ts";
@@ -27,7 +28,7 @@ import type { LeasedVms } from "../../core/loops/lease-loop.ts";
 import { isUuid } from "../../drivers/vm-name.ts";
 import { unlessStalled } from "../../drivers/disks/volumes/volume-directory.ts";
 import type { MemoryQuestion, Request, Result } from "../../core/worker/vms/event.ts";
-import type { DiskRecords, WaitingDisks } from "../../drivers/driver.ts";
+import type { DiskRecords } from "../../drivers/driver.ts";
 import type { LiveMigrationLimits } from "../../core/worker/vms/worker.ts";
 import { leaseClock } from "../host/clocks.ts";
 import { timers } from "../host/timers.ts";
@@ -220,7 +221,7 @@ export class LocalExecutor {
   guestOf(vm: VmRecord): Guest {
     const guest = this.#vms.handleOf(vm.uuid)?.guest;
     if (guest === undefined) return null;
-    return { ...guest, generation: vm.generation, obstacle: this.#executor.moveObstacle(vm) };
+    return { ...guest, generation: vm.generation, ...this.#executor.moveFacts(vm) };
   }
 
   /** See `LocalVms.consoleOf`. */
@@ -306,14 +307,13 @@ export class LocalExecutor {
     const blocked = handle?.blocked ?? null;
     const guest = handle?.guest;
     const vm = getVmByUuid(this.#options.state(), uuid);
-    const obstacle = vm && this.#executor.moveObstacle(vm);
     const leaseLoss = vm && this.#executor.leaseLossOf(vm);
     return {
       ...(guest === undefined ? {} : { guest }),
       pid: handle?.identity.pid ?? 0,
       doing,
       jobs: [...this.#executor.jobsOf(uuid), ...this.#executor.delayedJobsOf(uuid)],
-      ...(obstacle === undefined ? {} : { obstacle }),
+      ...(vm && this.#executor.moveFacts(vm)),
       ...files,
       ...(storageFailure === undefined ? {} : { storageFailure }),
       ...(poolWait === undefined ? {} : { poolWait }),

@@ -467,8 +467,10 @@ export class LocalVms {
       case "probe":
         return this.#probe(request, handle);
       case "fit-disks":
-        if (request.spec.diskMib > 0) await this.disks.requireIntact(request.uuid);
-        return (await handle.fitDisks?.(request.spec))?.reason ?? null;
+        // A guest that gets its first disk at its next start has no file yet.
+        if (request.spec.diskMib > 0 && getVmByUuid(this.#options.state(), request.uuid)?.disk !== "absent")
+          await this.disks.requireIntact(request.uuid);
+        return (await handle.fitDisks?.(request.spec)) ?? null;
       case "find-addresses":
         return (await handle.addresses?.(request.spec)) ?? null;
     }

@@ -2,6 +2,7 @@
 
 import { once } from "node:events";
 import { existsSync } from "node:fs";
+import type { WaitingDisks } from "../../core/state-machine/model/disks/guest-layout.ts";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
@@ -12,7 +13,7 @@ import { fallBack, ignore, logUnexpected } from "../../base/os/expected-errors.t
 import type { GuestMachine } from "../../core/state-machine/model/vms/qemu-record.ts";
 import type { DeviceCount } from "../../monitoring/usage/meter.ts";
 import type { AnchoredBitmaps } from "../disks/snapshots/dirty-bitmaps.ts";
-import type { GuestDisks, RunDir, VmIdentity, VmStatus, WaitingDisks } from "../driver.ts";
+import type { GuestDisks, RunDir, VmIdentity, VmStatus } from "../driver.ts";
 import type { PointInTimeView, WriteTracking } from "../disks/snapshots/point-in-time-view.ts";
 import type { VmControl } from "../mechanism.ts";
 import { BackupBitmaps } from "./disks/backup-bitmaps.ts";
@@ -339,8 +340,10 @@ export class QemuControl implements VmControl {
     await this.#file?.require();
     const waiting = volume.diskMib === 0 ? null : await this.#disks.fit(volume);
     const hasDrive = await changeCd(this.#qmp, await this.#cds(volume.cdrom));
-    if (waiting !== null || hasDrive || volume.cdrom === undefined) return waiting;
-    return { names: [volume.cdrom], reason: "it has no second CD drive yet" };
+    const names = hasDrive || volume.cdrom === undefined ? [] : [volume.cdrom];
+    if (waiting === null && names.length === 0) return null;
+    const layout = await this.#disks.layout(volume);
+    return { ...(waiting ?? { names, reason: "it has no second CD drive yet" }), layout };
   }
 
   /** These are the requests of the guest, without those of backups, moves and the replica. */

@@ -140,6 +140,35 @@ describe.skipIf(reason !== null)("a second network", () => {
     ({ pid } = await n1.json("vm", "status", "db"));
   });
 
+  step("a link that is full for longer than a lease costs no lease, and no leader", async () => {
+    const lines = (event: string) => Number(n1.do(`cat n?/traces/*.jsonl | grep -c '"event":"${event}"' || true`));
+    const standing = () => ["HoldLease", "LoseLease", "ExpireLease", "FreezeVm", "BecomeLeader"].map(lines);
+    await n1.json("vm", "create", "leased", "--image", "random", "--node", "n2", "--failover", "lease", ...patience);
+    const { pid: leasedPid } = await n1.json("vm", "status", "leased");
+    await n1.json("cluster", "failover", "--after", "30s", ...patience);
+    const before = standing();
+    expect(before[0]).toBeGreaterThan(1);
+    // Both queues hold a minute of traffic, and a flood keeps them full.
+    const floods = [n1, n2].map((from) => {
+      from.do("tc qdisc add dev eth1 root tbf rate 64kbit burst 4kb latency 60s");
+      const program = `const socket = dgram.createSocket("udp4");
+        socket.bind(() => socket.setSendBufferSize(2 ** 21));
+        setInterval(() => socket.send(Buffer.alloc(1400), 9, "${dataOf(from === n1 ? n2 : n1)}"), 5);
+        setTimeout(process.exit, 25_000)`;
+      return once(spawn(from.under[0]!, [...from.under.slice(1), process.execPath, "-e", program]), "exit");
+    });
+    await Promise.all(floods);
+    for (const one of [n1, n2]) {
+      expect(JSON.parse(one.do("tc -json -statistics qdisc show dev eth1"))[0].backlog).toBeGreaterThan(64_000);
+      one.do("tc qdisc del dev eth1 root");
+    }
+    expect([standing(), (await n1.json("vm", "status", "leased")).pid]).toEqual([before, leasedPid]);
+    await n1.json("cluster", "failover", "--default", ...patience);
+    await n1.json("vm", "delete", "leased", ...patience);
+    await inSync();
+    await troubleIs(/^$/);
+  });
+
   step("after its failure, the replica goes on over the first network, and returns in sync", async () => {
     expect(pid).toBeGreaterThan(0);
     const before = await exclusions();

@@ -9,7 +9,7 @@ import { type Cluster, steadyVms } from "../support/cluster.ts";
 import { efiPrograms, efiVolume } from "../support/efi-volume.ts";
 import { eventually } from "../support/eventually.ts";
 import { processesIn } from "../support/own-processes.ts";
-import { expectRefusal } from "../support/program.ts";
+import { expectRefusal, succeeded } from "../support/program.ts";
 import { missingForQemu } from "../support/qemu-here.ts";
 import { useRun } from "../support/run.ts";
 
@@ -115,10 +115,70 @@ describe.skipIf(reason !== undefined)("one start of a guest", () => {
       expect(await hardware()).toEqual([1, 32]);
       expect(await cluster.vm("web")).toMatchObject({ ownerName: to, nextStart });
     }
-    await json("worker drain n1 --timeout 90s");
-    expect(await hardware()).toEqual([1, 32]);
+    await json("worker drain n1 --monitor --timeout 90s");
+    expect([(await cluster.vm("web")).ownerName, await hardware()]).toEqual(["n2", [1, 32]]);
     await json(`vm restart web --force ${waits}`);
     expect(await hardware()).toEqual([2, 64]);
     expect((await qemuOf("web")).argv.join(" ")).toMatch(/e1000/);
+    await json("worker undrain n1");
+  });
+
+  describe("a guest whose disks change at its next start migrates live", () => {
+    const inGuest = async (name: string, script: string): Promise<string> =>
+      succeeded(
+        await cluster.any.cli(["vm", "exec", name, "--timeout", "90s", "--", "sh", "-c", script]),
+      ).stdout.trim();
+    /** Each disk as its name, its size and its first bytes. */
+    const disksOf = (name: string) =>
+      inGuest(
+        name,
+        `echo 3 > /proc/sys/vm/drop_caches; cd /sys/block; for d in vd*; do [ -e $d ] || continue
+         echo "$(cat $d/serial) $(($(cat $d/size) / 2048)) $(head -c 2 /dev/$d | tr -d '\\0')"; done | sort | xargs`,
+      );
+    const write = (name: string, text: string) =>
+      inGuest(name, `for d in /dev/vd*; do [ ! -b $d ] || printf ${text} | dd of=$d conv=fsync; done`);
+
+    test.for([
+      { name: "bare", flags: "", changes: ["volume create bare a --size 2"], before: "", after: "a 2" },
+      {
+        name: "one",
+        flags: " --disk 4",
+        changes: ["volume create one a --size 2"],
+        before: "root 4 @",
+        after: "a 2 root 4 @",
+      },
+      ...[1, 2].map((replicas) => ({
+        name: `grown${replicas}`,
+        flags: ` --disk 4 --volume a=2 --volume b=3 --replicas ${replicas}`,
+        changes: [`volume detach grown${replicas} b`, `vm resize grown${replicas} --volume a --disk 6`],
+        before: "a 2 @ b 3 @ root 4 @",
+        after: "a 6 @ root 4 @",
+      })),
+    ])("$name", { timeout: 4 * waitMs }, async ({ name, flags, changes, before, after }) => {
+      await json(`vm create ${name} --node n1${flags} ${waits}`);
+      for (const change of changes) await json(change);
+      for (const to of ["n2", "n1"]) {
+        await json("cluster wait --caught-up --timeout 90s");
+        await write(name, to);
+        await json(`vm migrate ${name} --live --to ${to} ${waits}`);
+        expect(await disksOf(name)).toBe(before.replaceAll("@", to));
+      }
+      await write(name, "ok");
+      await json(`vm restart ${name} ${waits}`);
+      expect(await disksOf(name)).toBe(after.replaceAll("@", "ok"));
+      await json(`vm delete ${name} ${waits}`);
+    });
+
+    test("on SATA, also in a drain, and with the block node of a deleted disk", async () => {
+      const disks = async () => (await qemuOf("sata")).argv.join(" ").match(/(?<=id=disk-)\w+/g);
+      await json(`vm create sata --image system --disk-bus sata --volume a=2 --volume b=2 --node n1 --no-start`);
+      await json("volume detach sata b");
+      await json(`vm start sata ${waits}`);
+      for (const change of ["detach sata a", "delete sata b", "create sata c --size 2"]) await json(`volume ${change}`);
+      await json("worker drain n1 --monitor --timeout 90s");
+      expect([(await cluster.vm("sata")).ownerName, await disks()]).toEqual(["n2", ["root", "a"]]);
+      await json(`vm restart sata --force ${waits}`);
+      expect(await disks()).toEqual(["root", "c"]);
+    });
   });
 });

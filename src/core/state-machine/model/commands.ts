@@ -114,6 +114,8 @@ export type VmCommand =
       readonly disk?: true;
       /** What the owner has said about the process of this generation; null: nothing. Absent before level 5. */
       readonly guest?: (GuestMachine & { readonly generation: number }) | null;
+      /** The disks that this process has, if others wait for the next start (`guest-layout.ts`). */
+      readonly layout?: Volume;
     }
   /** Completes the live migration that began at entry `move`: the target has received all of the memory. */
   | {

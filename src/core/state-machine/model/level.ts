@@ -399,6 +399,7 @@ export const levels: Readonly<Record<number, Level>> = {
       "backup-report.failedTest",
       "envelope.expected",
       "access.part",
+      "vm-carry.layout",
       "vm-start.boot",
       "vm-restart.boot",
       "web-set.settings.requiresFactor",
@@ -456,7 +457,7 @@ export const catalogueLevel = 10;
 /** From this level on, every node can restore an archive of format 3, whose pieces are packed with zstd. */
 export const zstdLevel = 10;
 
-/** From this level on, a VM with pending settings can migrate live. */
+/** From this level on, a VM with pending settings or disks can migrate live. */
 export const pendingMoveLevel = 10;
 
 /** From this level on, a guest with SCSI disks and a replica has the extra `zero-trim` (`qemu-record.ts`). */

@@ -1,5 +1,6 @@
 /** Events and effects of a worker with regard to its VMs, services and tasks. */
 
+import type { WaitingDisks } from "../../state-machine/model/disks/guest-layout.ts";
 import type { Command, Reply } from "../../state-machine/model/commands.ts";
 import type { Damage } from "../../state-machine/model/disks/damage-record.ts";
 import type { ImageRecord } from "../../state-machine/model/vms/image-record.ts";
@@ -323,8 +324,8 @@ export type Request =
       readonly wasHealthy: boolean;
     }
   /**
-   * Give the running guest the disks that it should have, and take away the others. Returns why it gets some only at
-   * the next start, or null. Fails if it can be tried again.
+   * Give the running guest the disks that it should have, and take away the others. Returns what waits for the next
+   * start, or null. Fails if it can be tried again.
    */
   | { readonly kind: "fit-disks"; readonly uuid: string; readonly spec: VmSpec }
   /** Ask the guest for its network addresses. */
@@ -398,7 +399,7 @@ interface Results {
   readonly "read-end-reason": string | null;
   readonly "read-output": string;
   readonly submit: Reply;
-  readonly "fit-disks": string | null;
+  readonly "fit-disks": WaitingDisks | null;
   /** The reason why the VM is unhealthy, or null if it is healthy. */
   readonly probe: string | null;
   /** Null: the guest has no agent that knows them. Empty: the guest has none yet, or does not answer. */

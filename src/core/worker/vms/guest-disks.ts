@@ -47,8 +47,8 @@ function mayLackDisks(state: ReplicatedState, spec: VmSpec, { launchedMib = 0 }:
 function* fitDisks(worker: Worker, { uuid, spec }: VmRecord, watch: DiskWatch): Steps {
   const isOver = (): boolean => worker.diskWatches.get(uuid) !== watch;
   function* fit(): Steps {
-    const reason = yield* request(worker, { kind: "fit-disks", uuid, spec });
-    watch.pending = reason === null ? undefined : { reason, level: levelOf(worker.state) };
+    const waits = yield* request(worker, { kind: "fit-disks", uuid, spec });
+    watch.pending = waits === null ? undefined : { ...waits, level: levelOf(worker.state) };
   }
   const job = { uuid, kind: "resize", isOver, isPatient: true } as const;
   for (let pauseMs = pause.firstMs; !isOver(); pauseMs = nextBackoffMs(pause, pauseMs)) {

@@ -21,7 +21,8 @@ export function isOpen(worker: Worker, { uuid, spec, migration }: LiveMigratingV
 /** Resumes a guest that was suspended for a move. Only its owner may do that. */
 export function* continueVm(worker: Worker, vm: VmRecord, running: Process): Steps {
   const { spec, uuid, generation } = vm;
-  if (isOnWorker(worker.state, vm) && vm.carriedTo === generation) {
+  // The volume is absent if the guest gets its first disk at its next start.
+  if (isOnWorker(worker.state, vm) && vm.disk !== "absent" && vm.carriedTo === generation) {
     const copy = running.mayBeLinked ? copyInSync(worker.state, vm) : undefined;
     traceDisk(worker, running, { event: "OpenDisk", ...(copy === undefined ? {} : { linkedSince: copy.sinceIndex }) });
   }

@@ -21,7 +21,9 @@ import {
   movesToCopy,
   type LiveMigratingVm,
 } from "../../state-machine/decisions/migrations/live-migration.ts";
-import type { MoveObstacle } from "../../state-machine/decisions/migrations/planned-move.ts";
+import type { MoveFacts, MoveObstacle } from "../../state-machine/decisions/migrations/planned-move.ts";
+import { isSameGuestLayout } from "../../state-machine/model/disks/guest-layout.ts";
+import { levelOf, pendingMoveLevel } from "../../state-machine/model/level.ts";
 import type { VmRecord } from "../../state-machine/model/records.ts";
 import { getVm } from "../../state-machine/state/query.ts";
 import { titleOf } from "../../../base/workload-name.ts";
@@ -89,10 +91,13 @@ function* transfer(worker: Worker, { vm, running, leaving, question, isOver }: T
   const overText = `the move of ${titleOf(question.name)} is over`;
   let involvesTarget = disk === undefined;
   try {
-    if (disk !== undefined || vm.sharedImage !== undefined) {
-      // The target has started a machine with the disks that the state has decided.
+    if (spec.diskMib > 0) {
+      // The target has started a machine with the disks of the migration's entry, or else with those of the VM.
       const waits = yield* request(worker, { kind: "fit-disks", uuid, spec });
-      if (waits !== null) throw new RequestFailed(`the VM ${pendingDisksText(waits)}`);
+      if (waits !== null && migration.layout === undefined)
+        throw new RequestFailed(`the VM ${pendingDisksText(waits.reason)}`);
+      if (!isSameGuestLayout(waits?.layout, migration.layout))
+        throw new RequestFailed("the disks of the guest have changed since the migration began");
     }
     if (disk !== undefined) {
       involvesTarget = true;
@@ -120,10 +125,17 @@ function pendingDisksText(reason: string): string {
   return `gets its present disks only at its next start: ${reason}`;
 }
 
-/** Returns why `sendMemory` would fail now, as far as only this worker knows it. */
-export function moveObstacle(worker: Worker, { uuid, spec }: VmRecord): MoveObstacle | undefined {
+/** Returns what only this worker knows about a live migration of its VM. */
+export function moveFacts(worker: Worker, { uuid, spec }: VmRecord): MoveFacts {
   const pending = spec.diskMib === 0 ? undefined : worker.diskWatches.get(uuid)?.pending;
-  if (pending !== undefined) return { passes: false, text: pendingDisksText(pending.reason) };
+  if (pending === undefined) return { obstacle: moveObstacle(worker, uuid) };
+  if (pending.layout === undefined || levelOf(worker.state) < pendingMoveLevel)
+    return { obstacle: { passes: false, text: pendingDisksText(pending.reason) } };
+  return { obstacle: moveObstacle(worker, uuid), layout: pending.layout };
+}
+
+/** Returns why `sendMemory` would fail now, apart from the disks. */
+function moveObstacle(worker: Worker, uuid: string): MoveObstacle | undefined {
   if (worker.processes.get(uuid)?.isLate === true) return { passes: false, text: "has shown no sign that it is up" };
   const job = jobInTheWay(worker, uuid, "move");
   return job && { passes: true, text: `waits for the end of its ${jobText(job)}`, job: jobText(job) };

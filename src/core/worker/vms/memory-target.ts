@@ -16,6 +16,7 @@
 
 import { isExpired } from "../../state-machine/decisions/failover/lease.ts";
 import {
+  arrivingSpec,
   type LiveMigratingVm,
   movesToCopy,
   nextCopyNode,
@@ -92,7 +93,7 @@ function* fill(worker: Worker, vm: LiveMigratingVm, running: Process): Steps<Res
   const { uuid, owner: from, spec, migration } = vm;
   const question = { name: spec.name, uuid, move: migration.sinceIndex };
   const to = nextCopyNode(vm);
-  const diskMib = migration.disk === undefined || movesToCopy(vm) ? 0 : spec.diskMib;
+  const diskMib = migration.disk === undefined || movesToCopy(vm) ? 0 : arrivingSpec(vm).diskMib;
   const hasEnded = (): boolean => worker.processes.get(uuid) !== running;
   // A source whose lease has expired has ended the guest.
   const isOver = (): boolean => !isOpen(worker, vm) || hasEnded() || isExpired(worker.state, from);

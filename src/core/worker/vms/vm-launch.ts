@@ -13,7 +13,11 @@
 
 import { isTask } from "../../state-machine/model/vms/task-state.ts";
 import { noDeadlineMs } from "../../../base/time-limits.ts";
-import { type LiveMigratingVm, movesToCopy } from "../../state-machine/decisions/migrations/live-migration.ts";
+import {
+  arrivingSpec,
+  type LiveMigratingVm,
+  movesToCopy,
+} from "../../state-machine/decisions/migrations/live-migration.ts";
 import { bootsFromCd } from "../../state-machine/decisions/vms/cd-boot.ts";
 import { pinningOf } from "../../state-machine/model/vms/pinning.ts";
 import { isStartBlocked } from "../../state-machine/state/former-disks.ts";
@@ -114,7 +118,8 @@ function* startGuest(
 }
 
 /** Starts a process that waits for the memory of the VM. It would continue as the next generation. */
-export function* awaitMemory(worker: Worker, vm: LiveMigratingVm): Steps<Process> {
+export function* awaitMemory(worker: Worker, moving: LiveMigratingVm): Steps<Process> {
+  const vm = { ...moving, spec: arrivingSpec(moving) };
   const { uuid, generation, spec, migration } = vm;
   const line = { event: "AwaitVm", vm: spec.name, uuid, generation, move: migration.sinceIndex } as const;
   const linked = migration.copy === undefined ? {} : { linkedSince: migration.sinceIndex };

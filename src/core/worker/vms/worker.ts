@@ -13,6 +13,7 @@
  */
 
 import { GrowingPauses } from "../../../base/backoff.ts";
+import type { WaitingDisks } from "../../state-machine/model/disks/guest-layout.ts";
 import type { DriverName, FreezePermit, NodeId, Sighting } from "../../state-machine/model/records.ts";
 import type { CopyRecord, DiskFault } from "../../state-machine/model/disks/volume-record.ts";
 import type { ReplicatedState } from "../../state-machine/state/state.ts";
@@ -246,7 +247,7 @@ export interface DiskWatch {
   readonly running: Process;
   readonly disks: string;
   /** Why the guest gets some of them only at its next start, and at which level that was found. */
-  pending?: { readonly reason: string; readonly level: number } | undefined;
+  pending?: (WaitingDisks & { readonly level: number }) | undefined;
 }
 
 export interface LeavingVm {

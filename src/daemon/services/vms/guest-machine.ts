@@ -32,8 +32,8 @@ export async function guestField(
     return { guest: null };
   const endMs = performance.now() + adoptionTimeoutMs;
   for (let attempt = 1; ; attempt++) {
-    const { guest, obstacle, pid, isAdopting = false } = await askOwner(vm);
-    if (guest !== undefined) return { guest: { ...guest, generation: vm.generation, obstacle } };
+    const { guest, obstacle, layout, pid, isAdopting = false } = await askOwner(vm);
+    if (guest !== undefined) return { guest: { ...guest, generation: vm.generation, obstacle, layout } };
     const isComing = isAdopting || pid !== 0;
     if (performance.now() >= endMs || (attempt >= attempts && !isComing)) return { guest: null };
     await delay(pauseMs);

@@ -13,7 +13,8 @@ import {
   relocationsOf,
   type Volume,
 } from "../../../core/state-machine/model/disks/volume-layout.ts";
-import type { RunDir, WaitingDisks } from "../../driver.ts";
+import type { WaitingDisks } from "../../../core/state-machine/model/disks/guest-layout.ts";
+import type { RunDir } from "../../driver.ts";
 import { blockNodes, rangesIn } from "./block-nodes.ts";
 import { FileGrowth } from "./file-growth.ts";
 import { usesCephVolume } from "./qemu-admission.ts";
@@ -34,6 +35,7 @@ import type { Qmp } from "../qmp-commands.ts";
 import type { VmDisk } from "../../../core/state-machine/model/records.ts";
 import type { QemuLink } from "../links/qemu-link.ts";
 import { CephGrowth } from "./ceph-growth.ts";
+import { guestLayout } from "./guest-layout.ts";
 import { bypassNodes, growingNode, type GrowingVolume } from "./growing-volume.ts";
 
 const mebibyte = 1024 * 1024;
@@ -93,6 +95,13 @@ export class QemuDisks {
       names: [...names],
       reason: small.length === 0 ? withoutPorts(devices) : reasons.noRoom,
     };
+  }
+
+  /** Returns the disks that the guest has of those of `volume`; see `guestLayout`. */
+  async layout(volume: Volume): Promise<Volume | undefined> {
+    const nodes = await blockNodes(this.#qmp);
+    const bytes = nodes.has(volumeNode) ? await this.#volume.size() : 0;
+    return guestLayout(volume, { bytes, nodes, devices: await this.#devices() });
   }
 
   /** `scsi-id` is passed as a number, because newer releases of QEMU reject numeric strings. */

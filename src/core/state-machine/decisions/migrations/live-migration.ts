@@ -21,7 +21,7 @@ import { recordVmEvent } from "../../state/events.ts";
 import { firstBootLevel, levelOf, liveCopyLevel, networkLevel, pendingMoveLevel } from "../../model/level.ts";
 import { withFirstBootSettings } from "../../model/vms/vm-size.ts";
 import { isExpired } from "../failover/lease.ts";
-import type { Migration, NodeId, VmRecord, WorkerRecord } from "../../model/records.ts";
+import type { Migration, NodeId, VmRecord, VmSpec, WorkerRecord } from "../../model/records.ts";
 import { keepingCdBoot } from "../vms/cd-boot.ts";
 import { continuationProblem } from "../vms/processor.ts";
 import {
@@ -38,6 +38,8 @@ import { unconfirmedRefusal, volumeTransfer } from "./migration.ts";
 import { answerFor, noSuchVm } from "../vms/vm-answer.ts";
 import type { Phrase } from "../../texts/phrase.ts";
 import { phrase } from "../../texts/wording.ts";
+import { copyOfLayout } from "../../model/disks/guest-layout.ts";
+import { withDisksOf } from "../../model/disks/layout-note.ts";
 import { wantsReplica } from "../../model/disks/volume-record.ts";
 
 type Command<K extends VmCommand["kind"]> = Extract<VmCommand, { kind: K }>;
@@ -55,6 +57,11 @@ export function isMigratingLive(vm: VmRecord | undefined): vm is LiveMigratingVm
 /** Returns whether the target has the replica, so that the volume need not be sent. */
 export function movesToCopy({ migration }: LiveMigratingVm): boolean {
   return migration.copy?.node === migration.to;
+}
+
+/** Returns the specification of the process that receives the guest. */
+export function arrivingSpec({ spec, migration }: LiveMigratingVm): VmSpec {
+  return migration.layout === undefined ? spec : withDisksOf(spec, migration.layout);
 }
 
 /** Returns the worker that has the replica after the move, if the move keeps it in sync. */
@@ -98,7 +105,7 @@ export function decideLiveMigration(
 
 /** Decides the beginning of a live migration. From this entry on, capacity is reserved at the target as well. */
 function decideBegin(state: ReplicatedState, command: Command<"vm-carry">, index: number): Decision {
-  const { name, to, guest } = command;
+  const { name, to, guest, layout } = command;
   const vm = state.vms.get(name);
   if (vm === undefined) return noSuchVm(name);
   if (vm.migration !== undefined) return refuse("CONFLICT", "vm-moving", name);
@@ -124,6 +131,7 @@ function decideBegin(state: ReplicatedState, command: Command<"vm-carry">, index
     ...(copy === undefined ? {} : { copy: { node: copy.node, since: copy.sinceIndex } }),
     ...(guest == null ? {} : { model: guest.model }),
     ...(guest?.extras === undefined ? {} : { extras: [...guest.extras] }),
+    ...(layout === undefined ? {} : { layout: copyOfLayout(layout) }),
   };
   const record: VmRecord = { ...vm, migration, changedIndex: index };
   return accept(answerFor(record, true), { table: "vm", key: name, record }, ...writes);

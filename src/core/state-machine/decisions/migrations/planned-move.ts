@@ -24,7 +24,7 @@ import { evaluateWorkers, placeElsewhere } from "../placement/placement.ts";
 import { isTestGuest } from "../../model/cluster/validation-record.ts";
 
 export type MoveCommand = Extract<VmCommand, { kind: "vm-carry" | "vm-migrate" }>;
-type SeenGuest = Extract<VmCommand, { kind: "vm-carry" }>["guest"];
+type Carry = Extract<VmCommand, { kind: "vm-carry" }>;
 
 /** Why a live migration would fail on the owner. The text follows the name of the VM. */
 export interface MoveObstacle {
@@ -35,14 +35,20 @@ export interface MoveObstacle {
   readonly job?: string;
 }
 
-/** What the owner says about the process of a VM. Null: it does not know yet. Undefined: it was not asked. */
-export type Guest = (NonNullable<SeenGuest> & { readonly obstacle?: MoveObstacle | undefined }) | null | undefined;
+/** What only the owner knows about a live migration of its VM. */
+export interface MoveFacts {
+  readonly obstacle?: MoveObstacle | undefined;
+  readonly layout?: Carry["layout"] | undefined;
+}
 
-/** Returns the field of a command that begins a live migration. */
-export function guestFieldOf(guest: Guest): { readonly guest?: NonNullable<SeenGuest> | null } {
+/** What the owner says about the process of a VM. Null: it does not know yet. Undefined: it was not asked. */
+export type Guest = (NonNullable<Carry["guest"]> & MoveFacts) | null | undefined;
+
+/** Returns the fields of a command that begins a live migration. */
+export function guestFieldOf(guest: Guest): Pick<Carry, "guest" | "layout"> {
   if (guest == null) return guest === null ? { guest } : {};
-  const { obstacle: _, ...seen } = guest;
-  return { guest: seen };
+  const { obstacle: _, layout, ...seen } = guest;
+  return { guest: seen, ...(layout && { layout }) };
 }
 
 /** Returns a sentence that says why the VM cannot move live before its next start, or null. */

@@ -1,5 +1,6 @@
 /** Records of where a workload was placed and why, and of its move to another worker. Data only. */
 
+import type { Volume } from "../disks/volume-layout.ts";
 import type { Phrase, Text } from "../../texts/phrase.ts";
 import type { Name, NodeId } from "../names.ts";
 import type { MachineExtra } from "../vms/qemu-record.ts";
@@ -64,6 +65,8 @@ export interface Migration {
   readonly model?: string;
   /** For a live migration: see `GuestMachine`. */
   readonly extras?: readonly MachineExtra[];
+  /** For a live migration: the disks that the guest has, if others wait for its next start. */
+  readonly layout?: Volume;
   /** The copying of the VM's volume, which takes place before the VM changes its owner. */
   readonly disk?: VolumeTransfer;
   /** For a live migration: the replica, if it was in sync at the beginning. It stays so, or the move fails. */

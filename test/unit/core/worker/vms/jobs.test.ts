@@ -10,7 +10,7 @@ import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { Departures } from "../../../../../src/core/worker/departures.ts";
 import { jobTable, type WantedKind, wantedKinds } from "../../../../../src/core/worker/vms/job-table.ts";
 import { awaitedJob, runningJobs } from "../../../../../src/core/worker/vms/jobs.ts";
-import { moveObstacle } from "../../../../../src/core/worker/vms/memory-source.ts";
+import { moveFacts } from "../../../../../src/core/worker/vms/memory-source.ts";
 import { create, name, uuidFor } from "../../state-machine/state-log.ts";
 import { planned } from "../drained-cluster.ts";
 import { Scenario } from "./scenario.ts";
@@ -162,7 +162,7 @@ test("a machine that ends its guests starts none of them again", () => {
 
 function plans() {
   const machine = { version: "7.2.0", accelerator: "tcg", machine: "microvm", model: "qemu64", uefiBytes: 0 } as const;
-  const guestOf = () => ({ ...machine, generation: vm().generation, obstacle: moveObstacle(run.worker, vm()) });
+  const guestOf = () => ({ ...machine, generation: vm().generation, ...moveFacts(run.worker, vm()) });
   const { state } = run.log;
   run.log.run({ kind: "worker-admin", node: "n1", admin: "draining", live: true });
   const [dryRun] = planned(planDrain(state, "n1", { by: "operator", fallback: "restart" }), guestOf);
@@ -170,9 +170,9 @@ function plans() {
   return { dryRun, commands, migration: planMigration(state, vm(), guestOf()) };
 }
 
-test("a VM whose disk grows only at its next start is neither planned nor tried as a live migration", () => {
+test("a VM with pending disks whose guest has an unknown layout is neither planned nor tried as a live migration", () => {
   createVm();
-  run.results.set("fit-disks", "another disk is behind it");
+  run.results.set("fit-disks", { names: ["root"], reason: "another disk is behind it" });
   grow();
   const reason = "VM db gets its present disks only at its next start: another disk is behind it";
   expect(plans()).toMatchObject({
@@ -180,6 +180,17 @@ test("a VM whose disk grows only at its next start is neither planned nor tried 
     commands: [{ kind: "vm-migrate" }],
     migration: { liveRefusal: reason },
   });
+});
+
+test("a VM with pending disks migrates live with the layout of its guest", () => {
+  createVm();
+  const layout = { diskMib: 8 };
+  run.results.set("fit-disks", { names: ["root"], reason: "another disk is behind it", layout });
+  grow();
+  const { commands } = plans();
+  expect(commands).toMatchObject([{ kind: "vm-carry", layout }]);
+  run.log.accept(commands[0]!);
+  expect(vm().migration?.layout).toEqual(layout);
 });
 
 test("a drain and its dry run wait for the end of a backup, and name it", () => {

@@ -6,7 +6,7 @@ import { getVm } from "../../../../../src/core/state-machine/state/query.ts";
 import { findingsOfVm } from "../../../../../src/daemon/services/views.ts";
 import { Pace } from "../../../../../src/core/worker/duties/pace.ts";
 import { ReservationBook } from "../../../../../src/core/worker/duties/reservation-book.ts";
-import { moveObstacle } from "../../../../../src/core/worker/vms/memory-source.ts";
+import { moveFacts } from "../../../../../src/core/worker/vms/memory-source.ts";
 import { create } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
 
@@ -29,9 +29,9 @@ test("the guest keeps running with a trouble, and is up when it shows that", () 
   const troubles = () => findingsOfVm(run.log.state, vm(), "n1", { lateBoot: "its console is empty" });
   expect(troubles()).toMatchObject([{ kind: "not-up" }]);
   // A drain must not wait for its start.
-  expect(moveObstacle(run.worker, vm())).toMatchObject({ passes: false });
+  expect(moveFacts(run.worker, vm()).obstacle).toMatchObject({ passes: false });
   run.succeed("await-guest");
-  expect([vm().observed, troubles(), moveObstacle(run.worker, vm())]).toEqual(["running", [], undefined]);
+  expect([vm().observed, troubles(), moveFacts(run.worker, vm()).obstacle]).toEqual(["running", [], undefined]);
 });
 
 test.each([

@@ -1,6 +1,7 @@
 /** Live migrations at their source and target, as scenarios (row V5). */
 
 import { expect, test } from "vitest";
+import { pendingMoveLevel } from "../../../../../src/core/state-machine/model/level.ts";
 import { getVm, listCopies } from "../../../../../src/core/state-machine/state/query.ts";
 import { create, name, report, uuidFor } from "../../state-machine/state-log.ts";
 import { exited, Scenario } from "./scenario.ts";
@@ -71,8 +72,8 @@ test("a target that cannot receive the memory cancels the move and ends its proc
 });
 
 /** The same for a VM with a disk. */
-function movingWithDisk(self: string): Scenario {
-  const run = new Scenario(self);
+function movingWithDisk(self: string, level?: number): Scenario {
+  const run = new Scenario(self, level);
   for (const kind of ["mirror-volume", "send-memory", "fetch-memory"] as const) run.deferred.add(kind);
   run.log.accept(create("web", { node: "n1", driver: "qemu", diskMib: 100 }));
   run.log.accept({ kind: "volume-made", name: name("web"), uuid: uuidFor("web"), node: "n1", made: true });
@@ -134,13 +135,19 @@ test("a target whose process ends says why", () => {
   expect(String(getVm(run.log.state, "web")?.failure)).toMatch(/its process there has ended: port 8080 is taken$/);
 });
 
-test("a VM that gets other disks only at its next start stays where it is", () => {
-  const run = movingWithDisk("n1");
-  run.results.set("fit-disks", "it has another one behind it");
-  run.ask({ ...begin, disk: true });
+const waiting = { names: ["root"], reason: "it has another one behind it" };
+const changed = "the disks of the guest have changed since the migration began";
+test.for([
+  [undefined, waiting, "the VM gets its present disks only at its next start: it has another one behind it"],
+  [{ diskMib: 4 }, { ...waiting, layout: { diskMib: 6 } }, changed],
+  [{ diskMib: 4 }, null, changed],
+] as const)("a guest stays if the target has started with other disks: %j, %j", ([layout, found, reason]) => {
+  const run = movingWithDisk("n1", pendingMoveLevel);
+  run.results.set("fit-disks", found);
+  run.ask({ ...begin, disk: true, ...(layout && { layout }) });
   expect(run.handle({ kind: "memory-asked", question: question(run) })).toEqual([
     "fit-disks",
-    "refuse-memory: the VM gets its present disks only at its next start: it has another one behind it",
+    `refuse-memory: ${reason}`,
     "submit vm-keep",
   ]);
 });
