@@ -5,7 +5,7 @@ import type { CloudInit } from "./vms/cloud-init.ts";
 import type { DamageRecord } from "./disks/damage-record.ts";
 import type { Drain, Origin } from "./placement/drain-record.ts";
 import type { DiskBoot } from "./vms/image-record.ts";
-import type { Migration, Placement, PlacementPolicy } from "./placement/placement-record.ts";
+import type { MoveRecord, Placement, PlacementPolicy } from "./placement/placement-record.ts";
 import type { StoredIn, WorkerPool } from "./disks/pool-record.ts";
 import type { WorkerQemu } from "./vms/qemu-record.ts";
 import type { Name, NodeId } from "./names.ts";
@@ -16,7 +16,7 @@ import type { TestGuestMarker, Trial, ValidationRecord } from "./cluster/validat
 import type { GuestAccessRecord } from "./networks/guest-access.ts";
 import type { ShutdownRecord } from "./cluster/shutdown-record.ts";
 
-export type { Migration, Placement, PlacementPolicy, Rejection, Victim } from "./placement/placement-record.ts";
+export type { Placement, PlacementPolicy, Rejection, Victim } from "./placement/placement-record.ts";
 export type { Name, NodeId } from "./names.ts";
 
 export type DriverName = "qemu" | "process" | "runner";
@@ -132,6 +132,12 @@ export interface FormerRange {
   readonly offsetMib: number;
   readonly diskMib: number;
   readonly untilMib: number;
+}
+
+/** A move of a workload to another worker, while it is in progress. */
+export interface Migration extends MoveRecord {
+  /** For a live migration: the disks that the guest has, if others wait for its next start. */
+  readonly layout?: Pick<VmSpec, "diskMib" | "disks" | "nvram">;
 }
 
 export interface SharedFolder {

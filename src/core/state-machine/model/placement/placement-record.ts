@@ -1,6 +1,5 @@
 /** Records of where a workload was placed and why, and of its move to another worker. Data only. */
 
-import type { Volume } from "../disks/volume-layout.ts";
 import type { Phrase, Text } from "../../texts/phrase.ts";
 import type { Name, NodeId } from "../names.ts";
 import type { MachineExtra } from "../vms/qemu-record.ts";
@@ -52,8 +51,8 @@ export interface Victim {
   readonly priority: number;
 }
 
-/** A move of a workload to another worker, while it is in progress. */
-export interface Migration {
+/** The fields of a `Migration`, apart from the disks of its guest. */
+export interface MoveRecord {
   readonly to: NodeId | null;
   readonly restart: boolean;
   /** Index of the entry that began the move. */
@@ -65,8 +64,6 @@ export interface Migration {
   readonly model?: string;
   /** For a live migration: see `GuestMachine`. */
   readonly extras?: readonly MachineExtra[];
-  /** For a live migration: the disks that the guest has, if others wait for its next start. */
-  readonly layout?: Volume;
   /** The copying of the VM's volume, which takes place before the VM changes its owner. */
   readonly disk?: VolumeTransfer;
   /** For a live migration: the replica, if it was in sync at the beginning. It stays so, or the move fails. */
