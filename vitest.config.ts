@@ -9,7 +9,7 @@ import { seed } from "./test/seeds.ts";
 import { SkipLog } from "./test/skips/skip-log.ts";
 import { clusterTests, slowTests, tiers } from "./test/tiers.ts";
 
-/** These files change settings or modules of Node.js for the whole process, so each one gets its own. */
+/** These files replace modules, or change settings of the whole process, so each one gets its own. */
 const isolated = [
   "test/unit/daemon/services/projects/reworded-views.test.ts",
   "test/unit/trace/writer-disk.test.ts",
@@ -22,6 +22,7 @@ const isolated = [
   "test/unit/daemon/notifier.test.ts",
   "test/unit/drivers/disks/snapshots/unexamined-volume.test.ts",
   "test/unit/daemon/mail-recipients.test.ts",
+  "test/unit/log-store/log/log.test.ts",
 ];
 
 /** Tests that compute. */
@@ -33,6 +34,9 @@ const computing = {
   // objects they need a fifth more time.
   execArgv: ["--max-semi-space-size=64"],
 };
+
+/** Node.js loads the sources itself. Vitest would translate each module, and call a getter for each imported name. */
+const native = { experimental: { viteModuleRunner: false, nodeLoader: false } };
 
 /** Tests with real daemons. The set-up builds the program, and verifies the traces of all clusters at the end. */
 const withDaemons = {
@@ -49,7 +53,7 @@ const withDaemons = {
 const projects = [
   { name: "quick-clusters", include: clusterTests, ...withDaemons },
   { name: "quick-isolated", include: isolated, ...computing, isolate: true },
-  { name: "quick", include: tiers.quick.files, exclude: [...clusterTests, ...isolated], ...computing },
+  { name: "quick", include: tiers.quick.files, exclude: [...clusterTests, ...isolated], ...computing, ...native },
   // With more files at once, idle daemons and needless elections take the processors from the tests.
   { name: "system", include: tiers.system.files, ...withDaemons, maxWorkers: 3, sequence: { groupOrder: 3 } },
   {
@@ -75,6 +79,9 @@ const projects = [
 // If this names a file, each process of Node.js parses all its certificates at the start, which takes 40 ms. No
 // test needs them.
 delete process.env["NODE_EXTRA_CA_CERTS"];
+
+// Processes and threads of tests share what Node.js has compiled, with the types removed.
+process.env["NODE_COMPILE_CACHE"] ??= join(import.meta.dirname, "node_modules/.cache/compiled");
 
 // Guests of tests send nothing outside. Only tests with a network of their own give them access.
 process.env["BLIXARD_ISOLATE_GUESTS"] = "1";

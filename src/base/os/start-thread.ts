@@ -1,9 +1,8 @@
 /** Starts threads that can be ended at any moment, by `terminate` or with the process. */
 
-import { createRequire } from "node:module";
-import { dirname, join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { getEnvironmentData, setEnvironmentData, Worker, type WorkerOptions } from "node:worker_threads";
+
+import { moduleBeside } from "./module-beside.ts";
 
 /** Indexes of the two flags that a thread shares with its parent. */
 const isBusy = 0;
@@ -47,7 +46,7 @@ export function startThreadBeside(beside: string, name: string, options: WorkerO
   setEnvironmentData("flags", flags);
   let thread: Worker;
   try {
-    thread = newThread(beside, name, options).once("exit", () => running.delete(flags));
+    thread = new Worker(moduleBeside(beside, name), options).once("exit", () => running.delete(flags));
   } finally {
     // Another bundle may load this module later in the same thread.
     setEnvironmentData("flags", ownFlags);
@@ -57,17 +56,4 @@ export function startThreadBeside(beside: string, name: string, options: WorkerO
   const terminate = thread.terminate.bind(thread);
   thread.terminate = () => (prepareEnd(flags), terminate());
   return thread;
-}
-
-/** When running from the sources, the thread first loads `tsx` to run TypeScript. */
-function newThread(beside: string, name: string, options: WorkerOptions): Worker {
-  if (!beside.endsWith(".ts")) return new Worker(new URL(`./${name}.js`, beside), options);
-  const runner = pathToFileURL(
-    join(dirname(createRequire(beside).resolve("tsx/package.json")), "dist/esm/api/index.mjs"),
-  ).href;
-  const thread = new URL(`./${name}.ts`, beside).href;
-  return new Worker(
-    `import(${JSON.stringify(runner)}).then(({ register }) => { register(); return import(${JSON.stringify(thread)}); })`,
-    { ...options, eval: true },
-  );
 }

@@ -22,7 +22,7 @@ test("line by line; another seed gives another", { timeout: 300_000 }, () => {
 test("in another process, in both modes", { timeout: 900_000 }, async () => {
   const script = fileURLToPath(new URL("trace-hash.ts", import.meta.url));
   for (const storage of storageModes) {
-    const hash = execFileSync(process.execPath, ["--import", "tsx", script, storage, JSON.stringify(options)], {
+    const hash = execFileSync(process.execPath, [script, storage, JSON.stringify(options)], {
       encoding: "utf8",
     }).trim();
     const run = storage === "memory" ? simulate(options) : await simulateWithSql(options);

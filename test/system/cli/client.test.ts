@@ -79,7 +79,7 @@ test("the programs of the manual print what the page shows", async () => {
     // A busy machine may need longer than the default time of a call.
     const patient = program.replace('context: "prod"', "$&, timeoutMs: 120_000");
     writeFileSync(join(project, `program-${at}.ts`), patient.replaceAll('"qemu"', '"process"'));
-    expect(await inProject(process.execPath, "--import", "tsx", `program-${at}.ts`)).toBe(outputs[at]);
+    expect(await inProject(process.execPath, `program-${at}.ts`)).toBe(outputs[at]);
   }
 });
 

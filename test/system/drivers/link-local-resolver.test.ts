@@ -27,7 +27,7 @@ const machine = `set -e
   ip address add fe80::1/64 dev uplink nodad
   ip address add fe80::53/64 dev router nodad
   read -r < <("$0" -e "$1")
-  unshare --net "$0" --import tsx --input-type=module -e "$2" 3</proc/self/ns/net`;
+  unshare --net "$0" --input-type=module -e "$2" 3</proc/self/ns/net`;
 
 test.skipIf(spawnSync("unshare", [...namespaces, "ip", "link"]).status !== 0)(
   "a network process gets the answer of a link-local name server of its machine",

@@ -15,7 +15,7 @@ test.skipIf(missing !== null)(
   async () => {
     const flags = ["--scenario", "pauses", "--only", '"cont")` to "stop"', "--count", "1", "--json"];
     // The program first requires that the judge and `verify` accept the same scenario without a mutant.
-    const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", program, ...flags]);
+    const { stdout } = await promisify(execFile)(process.execPath, [program, ...flags]);
     const [trial] = stdout.split("\n");
     expect(JSON.parse(trial!)).toMatchObject({
       rule: "swap-constant",

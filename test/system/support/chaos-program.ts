@@ -9,7 +9,7 @@ const program = fileURLToPath(new URL("../../chaos/chaos.ts", import.meta.url));
 
 /** Runs the chaos test with these arguments, and returns its report. */
 export async function chaos<Report>(args: readonly string[]): Promise<Report> {
-  const argv = ["--import", "tsx", program, "--seed", String(seed), "--json", ...args];
+  const argv = [program, "--seed", String(seed), "--json", ...args];
   const child = spawn(process.execPath, argv, { stdio: ["ignore", "pipe", "pipe"] });
   let stdout = "";
   let stderr = "";

@@ -61,7 +61,7 @@ const archivesOf = (root: string): string => `${root}-archives`;
 function ask(release: string, root: string): { readonly child: ChildProcess; readonly answer: Promise<FormerBuild> } {
   const module = new URL("../../upgrade/former-build.ts", import.meta.url).href;
   const script = `import { formerBuild } from ${JSON.stringify(module)}; console.log(JSON.stringify(await formerBuild(${JSON.stringify(release)}, ${JSON.stringify(root)}, ${JSON.stringify(archivesOf(root))})));`;
-  const child = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script], {
+  const child = spawn(process.execPath, ["--input-type=module", "-e", script], {
     stdio: ["ignore", "pipe", "inherit"],
   });
   let text = "";

@@ -8,7 +8,7 @@ import { benchmarks, splitArguments } from "../../../bench/benchmarks.ts";
 import { root, textOf } from "../../manual.ts";
 
 function bench(...words: readonly string[]) {
-  return spawnSync(process.execPath, ["--import", "tsx", "bench/run.ts", ...words], { cwd: root, encoding: "utf8" });
+  return spawnSync(process.execPath, ["bench/run.ts", ...words], { cwd: root, encoding: "utf8" });
 }
 
 const namesIn = (text: string): readonly string[] => [...text.matchAll(/^ {2}(\S+)/gm)].map(([, name = ""]) => name);

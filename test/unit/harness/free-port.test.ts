@@ -6,7 +6,7 @@ test("another process gets none of the reserved ports, although nothing listens 
   const own = await reserveBlock(7);
   const module = JSON.stringify(new URL("../../system/support/free-port.ts", import.meta.url));
   const program = `import { reserveBlock } from ${module}; console.log(JSON.stringify(await reserveBlock(7)));`;
-  const printed = execFileSync(process.execPath, ["--import", "tsx", "--input-type=module", "--eval", program]);
+  const printed = execFileSync(process.execPath, ["--input-type=module", "--eval", program]);
   expect(new Set([...own, ...JSON.parse(String(printed))]).size).toBe(2 * own.length);
 });
 

@@ -31,7 +31,7 @@ function bytesInNewProcess(given: number): string {
     restartSamples("a test");
     process.stdout.write(sampleBytes(16).toString("hex"));`;
   const env = { ...process.env, BLIXARD_SEED: String(given) };
-  const args = ["--import", "tsx", "--input-type=module", "--eval", program];
+  const args = ["--input-type=module", "--eval", program];
   return execFileSync(process.execPath, args, { cwd: root, env, encoding: "utf8" });
 }
 

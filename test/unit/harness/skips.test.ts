@@ -56,7 +56,7 @@ describe("hidden skips", () => {
 
 describe("the log of skips", () => {
   function check(log: string) {
-    const program = ["--import", "tsx", "test/skips/skip-log.ts", log];
+    const program = ["test/skips/skip-log.ts", log];
     return spawnSync(process.execPath, program, { cwd: root, encoding: "utf8" });
   }
 

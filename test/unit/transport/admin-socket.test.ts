@@ -74,7 +74,7 @@ test.skipIf(!canUnshare)(
   () => {
     const module = new URL("../../../src/transport/admin-socket.ts", import.meta.url);
     const program = `import("${module.href}").then((found) => console.log(found.prepareSocketPath("127.0.0.1:1")))`;
-    const node = [process.execPath, "--import", "tsx", "-e", program];
+    const node = [process.execPath, "-e", program];
     const inOther = execFileSync("unshare", ["--net", "setpriv", "--bounding-set=-sys_ptrace", ...node]);
     expect(String(inOther).trim()).toMatch(/127\.0\.0\.1:1@\d+\.sock$/);
     expect(String(inOther).trim()).not.toBe(prepareSocketPath("127.0.0.1:1"));

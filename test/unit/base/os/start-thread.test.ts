@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 
 test.each(["terminate", "exit", "nothing left to do"])("a thread is not ended inside zlib by: %s", async (way) => {
   const program = join(import.meta.dirname, "ending-program.ts");
-  const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", program, way]);
+  const { stdout } = await promisify(execFile)(process.execPath, [program, way]);
   expect(stdout).toMatch(/^(\(\))*$/);
 });
 

@@ -38,7 +38,7 @@ test("each durability makes exactly its syncs, in order", { timeout: 120_000 }, 
     import { writeWhole, writeWholeSync } from "${new URL("../../../../src/base/os/whole-file.ts", import.meta.url)}";
     for (const durability of ["volatile", "intact", "durable"]) await writeWhole(process.argv[1], "x", durability);
     writeWholeSync(process.argv[1], "x");`;
-  const node = [process.execPath, "--import", "tsx", "--input-type=module", "-e", script, path];
+  const node = [process.execPath, "--input-type=module", "-e", script, path];
   const env = { ...process.env, UV_USE_IO_URING: "0" };
   const { stderr } = spawnSync("strace", ["-fy", "-e", "trace=/sync$|^rename", ...node], { encoding: "utf8", env });
   const calls = stderr

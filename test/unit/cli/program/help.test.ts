@@ -146,7 +146,9 @@ describe("words of other programs", () => {
     for (const line of ["vm lsit", "node drain n1", "vm migrate db n3", "vm create db --ram 1G", "vm exec db ls -l"])
       expect((await blixard(...line.split(" "), "--addr", addr)).exit, line).toBe(2);
     expect(connections).toBe(0);
-    await blixard("vm", "list", "--addr", addr, "--timeout", "500ms");
+    // On a busy machine, the time of the command can end before it has connected.
+    for (let attempt = 0; attempt < 60 && connections === 0; attempt++)
+      await blixard("vm", "list", "--addr", addr, "--timeout", "500ms");
     expect(connections).toBeGreaterThan(0);
   });
 

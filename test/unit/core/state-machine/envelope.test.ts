@@ -1,7 +1,7 @@
 /** Encoding of commands in the log. */
 
 import * as fc from "fast-check";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Envelope } from "../../../../src/core/state-machine/model/commands.ts";
 import { decodeEnvelope, encodeEnvelope } from "../../../../src/core/state-machine/envelope.ts";
 
@@ -50,8 +50,7 @@ const envelope = fc.record(
 
 describe("an envelope", () => {
   test("without a client is refused, also by a node that has just started", async () => {
-    vi.resetModules();
-    const fresh = await import("../../../../src/core/state-machine/envelope.ts");
+    const fresh = await import(`${import.meta.resolve("../../../../src/core/state-machine/envelope.ts")}?fresh`);
     const nobodys: Envelope = {
       client: "",
       sequence: 1,

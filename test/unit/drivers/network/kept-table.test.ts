@@ -7,6 +7,6 @@ const hasNft = spawnSync("unshare", ["--net", "nft", "list", "tables"], { env })
 
 test.skipIf(!hasNft)("each change of the table that protects tunnels is undone (needs root and nftables)", () => {
   const program = fileURLToPath(new URL("./changed-table.ts", import.meta.url));
-  const printed = execFileSync("unshare", ["--net", process.execPath, "--import", "tsx", program], { env });
+  const printed = execFileSync("unshare", ["--net", process.execPath, program], { env });
   expect(JSON.parse(String(printed))).toEqual([]);
 });

@@ -68,7 +68,7 @@ const hasNft = spawnSync("unshare", ["--net", "setpriv", "nft", "list", "tables"
 
 test.skipIf(!hasNft)("the table is there as long as a guest of any daemon runs (needs root and nftables)", () => {
   const program = fileURLToPath(new URL("./shared-table.ts", import.meta.url));
-  const printed = execFileSync("unshare", ["--net", process.execPath, "--import", "tsx", program], { env: { PATH } });
+  const printed = execFileSync("unshare", ["--net", process.execPath, program], { env: { PATH } });
   expect(JSON.parse(String(printed))).toEqual({
     "two guests": ["65525"],
     "the guest of the other daemon": ["65525"],
@@ -84,7 +84,7 @@ test.skipIf(!hasNft || missingProgram("ip") !== null)(
   "QEMU reaches only the server of its copy (needs root, ip and nftables)",
   () => {
     const program = fileURLToPath(new URL("./allowed-link.ts", import.meta.url));
-    const printed = execFileSync("unshare", ["--net", process.execPath, "--import", "tsx", program], { env: { PATH } });
+    const printed = execFileSync("unshare", ["--net", process.execPath, program], { env: { PATH } });
     expect(JSON.parse(String(printed))).toEqual({
       before: false,
       "the server": true,
@@ -101,7 +101,7 @@ test.skipIf(lacksForTrials)(
   "only a socket like Ceph's passes, whatever an admin does to the table or the kernel (needs root, ip and nftables)",
   () => {
     const program = fileURLToPath(new URL("./changed-filter.ts", import.meta.url));
-    const printed = execFileSync("unshare", ["--net", process.execPath, "--import", "tsx", program], { env: { PATH } });
+    const printed = execFileSync("unshare", ["--net", process.execPath, program], { env: { PATH } });
     expect(JSON.parse(String(printed))).toEqual({
       "no guest in Ceph": [],
       "a guest in Ceph": ["ceph"],

@@ -28,7 +28,7 @@ test.skipIf(!hasSpaces)("a machine greets with its full name, or else with its a
     "localhost.localdomain": "[192.0.2.25]",
   };
   const trials = Object.keys(greetingByName).map((name) => [name, "192.0.2.25"]);
-  const program = [process.execPath, "--import", "tsx", fileURLToPath(new URL("greeting-trial.ts", import.meta.url))];
+  const program = [process.execPath, fileURLToPath(new URL("greeting-trial.ts", import.meta.url))];
   const printed = execFileSync("unshare", [...spaces, "sh", "-ec", setUp, "sh", ...program, JSON.stringify(trials)], {
     env,
   });
