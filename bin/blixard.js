@@ -20,6 +20,12 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const dist = join(root, "dist");
 const argv = process.argv.slice(2);
 
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  const what = `Node.js ${process.versions.node} is too old: blixard needs 26 or newer`;
+  process.stderr.write(`error: ${what}\n  next   Install it, or use the Debian package.\n  code   FAILED\n`);
+  process.exit(1);
+}
+
 function readIfThere(file, encoding) {
   try {
     return readFileSync(file, encoding);

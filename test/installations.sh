@@ -103,7 +103,8 @@ use_client() (
 
 in_project() {
   npm init -y >/dev/null
-  npm install "$1"
+  npm pkg set --json allowScripts.sqlite3=true
+  npm install --allow-git=root "$1"
   check_scripts
   use_client
   use "$PWD/node_modules/.bin/blixard"
@@ -120,7 +121,7 @@ in_fresh_clone() {
   git clone -q "$place/repository" clone
   tar -xzf "clone/$(cd clone && npm pack --silent | tail -1)"
   cmp package/dist/commands.cjs clone/dist/commands.cjs
-  grep -q 'needs a newer C library' clone/node_modules/sqlite3/build/Release/node_sqlite3.node
+  test ! -e clone/node_modules/sqlite3/build
   node clone/bin/setup.js 2>&1 | tee setup.log
   grep -q 'its C and C++ sources are compiled' setup.log
   use "$PWD/clone/bin/blixard.js"
@@ -137,7 +138,7 @@ use_newest_node() {
 
 globally() {
   use_newest_node
-  npm install -g --prefix "$PWD/prefix" "$1"
+  npm install -g --allow-scripts=sqlite3 --prefix "$PWD/prefix" "$1"
   use "$PWD/prefix/bin/blixard"
   echo "with Node $(node --version)"
 }

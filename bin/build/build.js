@@ -48,6 +48,17 @@ const includedModules = {
 
 const progressEveryMs = 15_000;
 
+/** Prints progress. npm hides the output of the scripts of an installation, so these also write to the terminal. */
+export function report(text) {
+  process.stderr.write(text);
+  if (process.stderr.isTTY || !["prepare", "postinstall"].includes(process.env.npm_lifecycle_event)) return;
+  try {
+    writeFileSync("/dev/tty", text, { flag: "r+" });
+  } catch {
+    // There is no terminal.
+  }
+}
+
 /**
  * Runs one step of the build and prints its name and duration. A long step also prints that it goes on. It uses stderr,
  * because `npm pack` prints the name of its file on stdout.
@@ -56,14 +67,14 @@ export async function step(what, work) {
   const start = performance.now();
   const name = `${what.padEnd(42, " ")} `;
   const duration = () => `${((performance.now() - start) / 1000).toFixed(1).padStart(6)} s`;
-  process.stderr.write(name);
-  const progress = setInterval(() => process.stderr.write(`${duration()} so far\n${name}`), progressEveryMs);
+  report(name);
+  const progress = setInterval(() => report(`${duration()} so far\n${name}`), progressEveryMs);
   try {
     const result = await work();
-    process.stderr.write(`${duration()}\n`);
+    report(`${duration()}\n`);
     return result;
   } catch (error) {
-    process.stderr.write("failed\n");
+    report("failed\n");
     throw error;
   } finally {
     clearInterval(progress);

@@ -9,6 +9,9 @@ const lockFile = join(root, "package-lock.json");
 const installed = join(root, "node_modules", ".package-lock.json");
 const stamp = join(root, "node_modules", ".blixard-lock");
 
+/** An unpacked package has no lock file. */
+export const isCheckout = existsSync(lockFile);
+
 /** Runs npm for the package in `directory`. The options undo those of an npm that has started this script. */
 export function npm(directory, args, variables = {}) {
   const words = [...args, "--prefix", directory, "--global=false", "--dry-run=false"];

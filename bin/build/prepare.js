@@ -1,9 +1,8 @@
 #!/usr/bin/env node
 // Builds the program when npm prepares the package: for `npm pack`, after `npm install` in a checkout, and in the clone
 // that npm makes to install blixard from a Git repository.
-import { existsSync } from "node:fs";
 import { build, failBuild } from "./build.js";
-import { ensurePackages, hasBuildTools } from "./npm.js";
+import { ensurePackages, hasBuildTools, isCheckout } from "./npm.js";
 
 const { npm_command: command, npm_config_global: global, BLIXARD_SETUP: setup } = process.env;
 
@@ -15,5 +14,4 @@ async function prepare() {
 }
 
 // An unpacked package is built already. bin/setup.js starts the build itself, after it has checked sqlite3.
-const isCheckout = existsSync(new URL("../../package-lock.json", import.meta.url));
 if (isCheckout && setup === undefined) await prepare().catch(failBuild);

@@ -7,8 +7,8 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { BuildError, sqliteLoads, step } from "./build.js";
-import { installPackages, npm } from "./npm.js";
+import { BuildError, report, sqliteLoads, step } from "./build.js";
+import { installPackages, isCheckout, npm } from "./npm.js";
 
 /** The directory of sqlite3, or undefined: npm silently removes an optional package whose installation failed. */
 function findSqlite() {
@@ -32,7 +32,7 @@ async function downloadSqlite() {
 const optimisation = "-O1";
 
 function compileSqlite() {
-  process.stderr.write(
+  report(
     "Daemons keep their data in SQLite. No binary of the package sqlite3 that works on this machine could be\n" +
       "downloaded, so its C and C++ sources are compiled, once. On a slow machine, this takes two minutes.\n",
   );
@@ -59,7 +59,15 @@ export async function ensureSqlite() {
   next   Install a C++ compiler, make and Python 3 (Debian: apt install build-essential python3), then run this again.`);
 }
 
-// Without a binary, the user has left out sqlite3 or its script. The installation does not fail, because only daemons
-// need sqlite3. bin/setup.js checks it itself.
-if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href && !process.env.BLIXARD_SETUP && hasBinary())
+/**
+ * A checkout denies the script of sqlite3, and compiles it here. The clone from which npm installs a Git URL needs no
+ * sqlite3. Elsewhere, a missing binary means that the user has left out sqlite3 or its script.
+ */
+function isWanted() {
+  if (process.env.BLIXARD_SETUP || findSqlite() === undefined) return false;
+  return isCheckout ? process.env["_PACOTE_NO_PREPARE_"] === undefined : hasBinary();
+}
+
+// The installation does not fail, because only daemons need sqlite3. bin/setup.js checks it itself.
+if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href && isWanted())
   await ensureSqlite().catch((error) => process.stderr.write(`warning: ${error.message}\n`));

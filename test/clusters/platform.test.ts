@@ -3,6 +3,7 @@
  * running process can cause crashes and loss of data.
  */
 
+import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { expect, test } from "vitest";
@@ -34,4 +35,14 @@ test("nothing tunes malloc", () => {
 
 test("grpc-js in the bundles checks addresses with the function of Node.js", () => {
   expect(filesWith(/\(0, net_\d+\.isIPv6\)\(/, bundles)).toHaveLength(bundles.length);
+});
+
+test("an older Node.js gets a message, and does not load the bundle", () => {
+  const older = `data:text/javascript,Object.defineProperty(process.versions, "node", { value: "24.1.0" })`;
+  const args = ["--import", older, join(programUnderTest, "bin/blixard.js"), "--version"];
+  expect(spawnSync(process.execPath, args, { encoding: "utf8" })).toMatchObject({
+    status: 1,
+    stdout: "",
+    stderr: expect.stringContaining("Node.js 24.1.0 is too old"),
+  });
 });

@@ -147,9 +147,8 @@ describe("words of other programs", () => {
       expect((await blixard(...line.split(" "), "--addr", addr)).exit, line).toBe(2);
     expect(connections).toBe(0);
     // On a busy machine, the time of the command can end before it has connected.
-    for (let attempt = 0; attempt < 60 && connections === 0; attempt++)
-      await blixard("vm", "list", "--addr", addr, "--timeout", "500ms");
-    expect(connections).toBeGreaterThan(0);
+    const list = () => blixard("vm", "list", "--addr", addr, "--timeout", "500ms").then(() => connections);
+    await expect.poll(list, { timeout: 60_000 }).toBeGreaterThan(0);
   });
 
   test("a flag that resembles nothing gets only the help", async () => {
