@@ -6,6 +6,7 @@ import { basename, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
+import { bytesOf, isAllZero } from "../../base/zero-runs.ts";
 import type { ImageManifest } from "../../core/state-machine/model/vms/image-record.ts";
 import type { VmSpec } from "../../core/state-machine/model/records.ts";
 import type { BackupKey } from "../../base/os/backup-key.ts";
@@ -266,22 +267,29 @@ class VmReader {
     if (this.#base !== null && this.#isInBase(file.part, sha256))
       return writer.keepAll(file.part, 0, piecesOf(file), this.#base);
     let chunkIndex = 0;
-    let rest: Buffer = Buffer.alloc(0);
-    const add = async (content: Buffer): Promise<void> => {
-      const hash = content.some((byte) => byte !== 0) ? sha256Of(content) : Buffer.alloc(hashBytes);
-      if (hash.some((byte) => byte !== 0)) await writer.add(file.part, chunkIndex, hash, content);
-      else writer.keep(file.part, chunkIndex, hash);
+    const piece = Buffer.allocUnsafe(pieceBytes);
+    let filled = 0;
+    const add = async (): Promise<void> => {
+      const content = piece.subarray(0, filled);
+      if (isAllZero(content)) writer.keep(file.part, chunkIndex, Buffer.alloc(hashBytes));
+      else await writer.add(file.part, chunkIndex, sha256Of(content), Buffer.from(content));
       chunkIndex += 1;
+      filled = 0;
     };
     const fetched = this.#daemon.stream((client, options) =>
-      client.image.fetch({ sha256, offset: 0, anywhere: true }, options),
+      client.image.fetch({ sha256, offset: 0, anywhere: true, takesZeros: true }, options),
     );
-    for await (const { data } of fetched) {
-      rest = Buffer.concat([rest, data]);
-      for (; rest.length >= pieceBytes; rest = rest.subarray(pieceBytes)) await add(rest.subarray(0, pieceBytes));
+    for await (const data of bytesOf(fetched)) {
+      for (let start = 0; start < data.length;) {
+        const part = data.subarray(start, start + pieceBytes - filled);
+        piece.set(part, filled);
+        filled += part.length;
+        start += part.length;
+        if (filled === pieceBytes) await add();
+      }
       this.#progress.show(`reading image ${image?.name}`, shareDone(chunkIndex * pieceBytes, file.bytes));
     }
-    if (rest.length > 0) await add(rest);
+    if (filled > 0) await add();
     if (chunkIndex !== piecesOf(file)) throw brokenOff(this.#nameOf());
   }
 

@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { present } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
+import { bytesOf } from "../../base/zero-runs.ts";
 import type { Command } from "../../core/state-machine/model/commands.ts";
 import { findImage } from "../../core/state-machine/decisions/vms/image.ts";
 import {
@@ -208,9 +209,9 @@ export class LocalImages {
     const connection = await this.#options.dataNetwork.dial(node, dialMs);
     if (connection === null) throw new UserError("UNREACHABLE", "it is no longer a member");
     const pieces = streamAndClose(connection, ({ image }) =>
-      withSilenceLimit(() => image.fetch({ sha256, offset }), silenceMs, signal),
+      withSilenceLimit(() => image.fetch({ sha256, offset, takesZeros: true }), silenceMs, signal),
     );
-    for await (const { data } of pieces) yield data;
+    yield* bytesOf(pieces);
   }
 
   /** Updates the catalogue if this node has got or lost the image. A failure is only logged. */

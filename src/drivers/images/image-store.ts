@@ -18,10 +18,13 @@ import type { ImageBlob } from "../../core/state-machine/model/vms/image-record.
 import { withFile } from "../../base/os/open-file.ts";
 import { syncDirectory } from "../../base/os/own-directory.ts";
 import { writeAll } from "../../base/os/write-all.ts";
+import { isAllZero, type SparsePiece } from "../../base/zero-runs.ts";
 import { renameToFreeName } from "../disks/permits/destructive-calls.ts";
 
 /** Size of the pieces in which files are read and sent. It limits the memory that a transfer needs. */
 export const pieceBytes = 256 * 1024;
+/** The longest run of zeros in one piece. The receiver takes a long silence for a failure. */
+const mostZeros = 64 * 1024 * 1024;
 /** Disk space that images must leave free, because the log needs it. */
 const sparedBytes = 64 * 1024 * 1024;
 
@@ -124,12 +127,21 @@ export class ImageStore {
   /**
    * Yields the bytes of a complete file from `offset` on, in pieces. Throws `NOT_FOUND` if this node does not have it.
    */
-  async *read(sha256: string, offset: number): AsyncGenerator<Buffer> {
+  async *read(sha256: string, offset: number, countsZeros = false): AsyncGenerator<SparsePiece> {
     const file = await open(this.pathOf(sha256), "r").catch((error: NodeJS.ErrnoException) => {
       throw error.code === "ENOENT" ? new UserError("NOT_FOUND", `this node does not hold sha256:${sha256}`) : error;
     });
     try {
-      yield* piecesOf(file, offset);
+      let zeros = 0;
+      for await (const piece of piecesOf(file, offset)) {
+        const isCounted = countsZeros && isAllZero(piece);
+        if (isCounted) zeros += piece.length;
+        if (isCounted && zeros < mostZeros) continue;
+        if (zeros > 0) yield { zeros };
+        zeros = 0;
+        if (!isCounted) yield { data: Buffer.from(piece) };
+      }
+      if (zeros > 0) yield { zeros };
     } finally {
       await file.close();
     }
@@ -188,7 +200,8 @@ export class ImageStore {
     let position = offset;
     try {
       for await (const piece of pieces) {
-        await writeAll(file, piece, position);
+        // The size of the file says where a later attempt continues.
+        await (isAllZero(piece) ? file.truncate(position + piece.length) : writeAll(file, piece, position));
         position += piece.length;
       }
     } catch (error) {
@@ -242,7 +255,7 @@ export async function copyDisk(from: string, to: string, sha256: string, offset 
     let position = offset;
     for await (const piece of piecesOf(source, 0)) {
       hash.update(piece);
-      if (!piece.equals(zeros.subarray(0, piece.length))) await writeAll(target, piece, position);
+      if (!isAllZero(piece)) await writeAll(target, piece, position);
       position += piece.length;
     }
     await target.truncate(position);
@@ -254,11 +267,10 @@ export async function copyDisk(from: string, to: string, sha256: string, offset 
   throw damaged(sha256, `its content is sha256:${found}`);
 }
 
-const zeros = Buffer.alloc(pieceBytes);
-
+/** Each piece is valid until the next one is read. */
 async function* piecesOf(file: FileHandle, offset: number): AsyncGenerator<Buffer> {
+  const piece = Buffer.allocUnsafe(pieceBytes);
   for (let position = offset; ;) {
-    const piece = Buffer.allocUnsafe(pieceBytes);
     const { bytesRead } = await file.read(piece, 0, pieceBytes, position);
     if (bytesRead === 0) return;
     position += bytesRead;

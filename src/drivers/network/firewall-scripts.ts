@@ -92,7 +92,8 @@ export function tapScript(tap: string, { allow, daemonAddress }: TapRules): stri
     // An update fails if its set is full. A later fragment has no ports.
     "ip frag-off & 0x1fff != 0 accept",
     "frag frag-off != 0 accept",
-    "update @full { iifname }",
+    // The first rule passes on what has no such protocol, as ARP.
+    "meta l4proto udp update @full { iifname }",
   ];
   return lines(...objectsOf(tap), ...chain(`to_${tap}`, toGuest), ...chain(`from_${tap}`, fromGuest));
 }

@@ -175,6 +175,9 @@ for number in range(${peers}):
     if number % 500 == 0: time.sleep(0.002)`;
     await allow("none");
     await once(python(guest, ask(50_000)), "exit");
+    // ARP, and the RARP with which QEMU announces a guest after its migration.
+    for (const type of ["0806", "8035"])
+      await once(python(guest, `link.send(bytes.fromhex("ffffffffffff525400000001${type}") + bytes(46))`), "exit");
     const answer = `v4(17, udp(${1024 + 49_999}, 1))`;
     expect([await arriving([answer]), await keep()]).toEqual([[answer], new Map()]);
     await once(python(guest, ask(mostAnswers + 20_000)), "exit");

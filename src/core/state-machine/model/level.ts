@@ -373,7 +373,7 @@ export const levels: Readonly<Record<number, Level>> = {
   },
   10: {
     summary:
-      "guests are frozen at the end of a lease unless an admin has chosen otherwise, a replica lifts a pin that no user has chosen and stays in sync while it moves, ports and links change at once, and after a week guests reach no service of a node",
+      "guests are frozen at the end of a lease unless an admin has chosen otherwise, a replica lifts a pin that no user has chosen and stays in sync while it moves, ports and links change at once, pending changes migrate live, nodes can have a data network, logins a second factor and VMs a rescue CD, and after a week guests reach no service of a node",
     commands: [
       "volume-swap",
       "volume-withdraw",

@@ -100,10 +100,10 @@ export function imageService(parts: ImageServiceParts): ServiceHandlers["image"]
       return command(asked, { kind: "image-remove", name: parseName(name, "image name"), force }, context);
     },
     pull: (request, context) => pull(parts, request, context),
-    async *fetch({ sha256, offset, anywhere }) {
+    async *fetch({ sha256, offset, anywhere, takesZeros }) {
       requireCluster(parts);
-      if (anywhere) return yield* fetchFromHolder(parts, sha256, offset);
-      for await (const data of images.store.read(sha256, offset)) yield { data };
+      if (anywhere) return yield* fetchFromHolder(parts, sha256, offset, takesZeros);
+      yield* images.store.read(sha256, offset, takesZeros);
     },
   };
 }
@@ -116,6 +116,7 @@ async function* fetchFromHolder(
   { images, groupMember, self, dialNode }: ImageServiceParts,
   sha256: string,
   offset: number,
+  takesZeros: boolean,
 ): AsyncGenerator<Init<ImagePiece>> {
   const image = listImages(groupMember.state).find(({ manifest }) =>
     imageParts.some((part) => manifest[part]?.sha256 === sha256),
@@ -124,7 +125,7 @@ async function* fetchFromHolder(
   // A worker that has started a VM has its kernel, also if it does not hold the whole image.
   const blob = imageParts.map((part) => image?.manifest[part]).find((one) => one?.sha256 === sha256);
   if (blob === undefined || holders.length === 0 || holders.includes(self) || (await images.store.has(blob))) {
-    for await (const data of images.store.read(sha256, offset)) yield { data };
+    yield* images.store.read(sha256, offset, takesZeros);
     return;
   }
   let position = offset;
@@ -133,9 +134,9 @@ async function* fetchFromHolder(
     const holder = dialNode(node, dialMs);
     if (holder === null) continue;
     try {
-      for await (const piece of holder.image.fetch({ sha256, offset: position })) {
+      for await (const piece of holder.image.fetch({ sha256, offset: position, takesZeros })) {
         yield piece;
-        position += piece.data.length;
+        position += piece.data.length + piece.zeros;
       }
       return;
     } catch (error) {

@@ -47,8 +47,9 @@ export function paceTransfers(
         const pieces = image.fetch(request, context);
         if (request.anywhere) return yield* pieces; // for a backup
         const portions = portionsFor(context.caller);
-        for await (const { data: piece = new Uint8Array() } of pieces)
-          for await (const data of portions(piece)) yield { data };
+        for await (const piece of pieces)
+          if (piece.data === undefined) yield piece;
+          else for await (const data of portions(piece.data)) yield { data };
       },
     },
   };

@@ -13,6 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { UserError } from "../../../../src/base/errors.ts";
+import { bytesOf } from "../../../../src/base/zero-runs.ts";
 import type { ImageBlob } from "../../../../src/core/state-machine/model/vms/image-record.ts";
 import { manifestDigest } from "../../../../src/drivers/images/image-manifest.ts";
 import { copyDisk, ImageStore, pieceBytes } from "../../../../src/drivers/images/image-store.ts";
@@ -234,7 +235,7 @@ test("a file is read from any offset in pieces of limited size, and a missing on
   await fill();
   for (const offset of [0, 1, pieceBytes, content.length]) {
     const read: Buffer[] = [];
-    for await (const piece of store.read(blob.sha256, offset)) read.push(piece);
+    for await (const { data } of store.read(blob.sha256, offset)) read.push(data as Buffer);
     expect(Buffer.concat(read).equals(content.subarray(offset))).toBe(true);
     expect(Math.max(0, ...read.map(({ length }) => length))).toBeLessThanOrEqual(pieceBytes);
   }
@@ -287,4 +288,32 @@ test("the digest of a manifest does not depend on the order of its fields", () =
 test.each(imageParts)("the digest of a manifest depends on its %s", (part) => {
   const [one, other] = ["1", "2"].map((sha256) => manifestDigest({ [part]: { sha256, bytes: 1 } }));
   expect(one).not.toBe(other);
+});
+
+test("runs of zeros are counted, become holes, and a transfer continues in the middle of one", async () => {
+  const sparse = Buffer.concat([content, Buffer.alloc(70 * 2 ** 20), content, Buffer.alloc(2 ** 20 + 5)]);
+  const wanted = blobOf(sparse);
+  await store.fetch(
+    wanted,
+    (offset) => pieces(sparse, offset, pieceBytes),
+    () => {},
+  );
+  const sent = await Array.fromAsync(store.read(wanted.sha256, 0, true));
+  expect(sent.filter(({ data }) => data !== undefined).length).toBeLessThan(10);
+
+  const other = new ImageStore(join(root, "other"));
+  const offsets: number[] = [];
+  async function* source(offset: number): AsyncGenerator<Uint8Array> {
+    offsets.push(offset);
+    let count = 0;
+    for await (const piece of bytesOf(store.read(wanted.sha256, offset, true))) {
+      if (offset === 0 && ++count > 8) throw new Error("cut");
+      yield piece;
+    }
+  }
+  await expect(other.fetch(wanted, source, () => {})).rejects.toThrow("cut");
+  await other.fetch(wanted, source, () => {});
+  expect(offsets).toEqual([0, 5 * 2 ** 20]);
+  expect(await other.check(wanted)).toBe("whole");
+  expect(statSync(other.pathOf(wanted.sha256)).blocks * 512).toBeLessThan(8 * 2 ** 20);
 });

@@ -16,7 +16,7 @@ test("if the node that sends an image fails, the next one continues", async () =
       async *fetch({ offset }: { offset: number }) {
         asked.push([node, offset]);
         if (node === "n2") throw new UserError("UNREACHABLE", "it is off");
-        yield { data: content.subarray(offset, node === "n3" ? 6 : undefined) };
+        yield { data: content.subarray(offset, node === "n3" ? 6 : undefined), zeros: 0 };
         if (node === "n3") throw new UserError("UNREACHABLE", "the connection broke");
       },
     },
@@ -31,7 +31,7 @@ test("if the node that sends an image fails, the next one continues", async () =
     groupMember: { state: { images: { keys: () => ["web"], get: () => image } } },
   } as unknown as ImageServiceParts;
   const pieces: Buffer[] = [];
-  const request = { sha256, offset: 0, anywhere: true };
+  const request = { sha256, offset: 0, anywhere: true, takesZeros: true };
   const stream = imageService(parts).fetch(request, {} as CallContext) as AsyncIterable<ImagePiece>;
   for await (const { data } of stream) pieces.push(data);
   expect(Buffer.concat(pieces).toString()).toBe(content.toString());
