@@ -136,6 +136,8 @@ export function treeSizeOf(state: ReplicatedState, ...others: readonly Replicate
 export interface Silence {
   /** For how long the leader has not heard from the worker of a VM, if that is too long. */
   readonly silentMs?: number | undefined;
+  /** That worker has the long lease of a restart. */
+  readonly hasLongLease?: boolean | undefined;
   /** For how long this node has had no leader, if the lease of the worker may have ended since. */
   readonly leaderlessMs?: number | undefined;
 }
@@ -303,7 +305,7 @@ interface Doubt {
 function doubtAbout(
   reported: string,
   worker: string,
-  { isGone, isFrozen, silentMs, leaderlessMs }: Pick<VmHere, "isGone" | "isFrozen"> & Silence,
+  { isGone, isFrozen, silentMs, hasLongLease, leaderlessMs }: Pick<VmHere, "isGone" | "isFrozen"> & Silence,
 ): Doubt | undefined {
   if (!liveStates.has(reported)) return undefined;
   if (isFrozen === true)
@@ -318,7 +320,8 @@ function doubtAbout(
   const unknown = (why: string, ms: number): Doubt => {
     return { observed: "unknown", reason: `${why} for ${Math.round(ms / 1000)} s; its last report was: ${reported}` };
   };
-  if (silentMs !== undefined) return unknown(`worker ${worker} has not answered`, silentMs);
+  const delay = hasLongLease === true ? ", whose long lease for a restart delays a failover," : "";
+  if (silentMs !== undefined) return unknown(`worker ${worker}${delay} has not answered`, silentMs);
   return leaderlessMs === undefined ? undefined : unknown("this node has had no leader", leaderlessMs);
 }
 

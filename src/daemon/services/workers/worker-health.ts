@@ -69,6 +69,7 @@ export function silenceBy(groupMember: HealthParts["groupMember"], healthOf: Hea
     if (leaderlessMs >= lease.leaseMs) return { leaderlessMs };
     const { health, silentMs } = healthOf(node);
     // A leader of an earlier release calls a worker with a long lease degraded between its renewals.
-    return health !== "healthy" && silentMs >= usualLeaseMs(lease) * overdueShare ? { silentMs } : {};
+    if (health === "healthy" || silentMs < usualLeaseMs(lease) * overdueShare) return {};
+    return { silentMs, hasLongLease: lease.held && lease.leaseMs > usualLeaseMs(lease) };
   };
 }

@@ -45,3 +45,20 @@ test.each([
   const silenceOf = await silences({ groupMember } as unknown as HealthParts, 1_000);
   expect(vmView(log.state, log.state.vms.get("web")!, "n1", { pid: 0, ...silenceOf("n1") }).observed).toBe(shown);
 });
+
+test.each([
+  [20_000, /^worker n1 has not answered for 40 s/],
+  [300_000, /^worker n1, whose long lease for a restart delays a failover, has not answered for 40 s/],
+])("the reason of an unknown VM names a lease of %i ms only if it is longer than usual", async (leaseMs, reason) => {
+  const log = StateLog.started();
+  log.accept(worker("n1"));
+  log.accept({ kind: "lease-acquire", node: "n1", epoch: 0, leaseMs: 20_000, killBudgetMs: 400 });
+  log.accept(create("web"));
+  log.accept(report("web", "running", 1));
+  const lease = { ...log.state.leases.get("n1")!, leaseMs, changed: { index: 9, by: "daemon", usualMs: 20_000 } };
+  const groupMember = { state: { leases: new Map([["n1", lease]]) }, raft: { self: "n2", role: "Leader" } };
+  const health = () => ({ health: "degraded", silentMs: 40_000 });
+  const silenceOf = await silences({ groupMember, health } as unknown as HealthParts, 1_000);
+  const view = vmView(log.state, log.state.vms.get("web")!, "n1", { pid: 0, ...silenceOf("n1") });
+  expect(view.troubles?.[0]?.reason).toMatch(reason);
+});
