@@ -4,6 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { isAllZero } from "../../base/zero-runs.ts";
 import type { FileHandle } from "node:fs/promises";
 import { UserError } from "../../base/errors.ts";
 import type {
@@ -121,7 +122,6 @@ export async function uploadFile(
 
 /** Zeros are only counted, because disks consist mostly of them. */
 const mostZeros = 1024 * pieceBytes;
-const zeroPiece = Buffer.alloc(pieceBytes);
 
 /** Returns the length of the zeros that begin at `offset`. The first `known` bytes are zeros. */
 async function countZeros(
@@ -139,7 +139,7 @@ async function countZeros(
 }
 
 function isZero(data: Uint8Array): boolean {
-  return data.length > 0 && zeroPiece.subarray(0, data.length).equals(data);
+  return data.length > 0 && isAllZero(data);
 }
 
 async function hash(file: FileHandle, bytes: number, onBytes: (done: number) => void): Promise<string> {

@@ -70,6 +70,6 @@ export function silenceBy(groupMember: HealthParts["groupMember"], healthOf: Hea
     const { health, silentMs } = healthOf(node);
     // A leader of an earlier release calls a worker with a long lease degraded between its renewals.
     if (health === "healthy" || silentMs < usualLeaseMs(lease) * overdueShare) return {};
-    return { silentMs, hasLongLease: lease.held && lease.leaseMs > usualLeaseMs(lease) };
+    return { silentMs, hasLongLease: lease.leaseMs > usualLeaseMs(lease) };
   };
 }

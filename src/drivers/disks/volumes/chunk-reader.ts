@@ -9,6 +9,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { sectionChunks } from "../../../base/os/disk-section.ts";
 import { recover } from "../../../base/os/expected-errors.ts";
 import { type Holes, holesOfFile } from "../../../base/os/holes.ts";
+import { isAllZero } from "../../../base/zero-runs.ts";
 
 export const chunkBytes = 1024 * 1024;
 /** The content of a hole. Nobody writes to it. */
@@ -144,5 +145,5 @@ export function lengthOf(index: number, total: number): number {
 }
 
 export function isZero(chunk: Uint8Array): boolean {
-  return chunk.buffer === zeros.buffer || Buffer.compare(chunk, zeros.subarray(0, chunk.length)) === 0;
+  return chunk.buffer === zeros.buffer || isAllZero(chunk);
 }
