@@ -13,13 +13,24 @@ export async function shardsOf(cluster: Cluster): Promise<readonly ShardStatus[]
   return sharding?.shards ?? [];
 }
 
-/** Waits until there are this many shards, all open and without members that leave. */
+/** A row of `meta` names the voters that are wanted. One that has just come back may not have its vote yet. */
+async function runningOnesVote(cluster: Cluster, { id, voterIds }: ShardStatus): Promise<boolean> {
+  const running = cluster.live.filter((node) => voterIds.includes(node.id));
+  const reports = await Promise.all(running.map((node) => node.ask((client) => client.cluster.nodeStatus({}))));
+  return reports.every(({ groups }) => {
+    const { members = [] } = groups.find((group) => group.id === id) ?? {};
+    return running.every((node) => members.some((member) => member.id === node.id && member.role === "voter"));
+  });
+}
+
+/** Waits until there are this many shards, all open, without members that leave, and with the votes of those that run. */
 export function settledShards(cluster: Cluster, count: number): Promise<readonly ShardStatus[]> {
   return eventually(
     async () => {
       const shards = await shardsOf(cluster);
-      if (shards.length === count && shards.every((one) => one.state === "open" && one.leavingIds.length === 0))
-        return shards;
+      const isSettled = async (one: ShardStatus) =>
+        one.state === "open" && one.leavingIds.length === 0 && (await runningOnesVote(cluster, one));
+      if (shards.length === count && (await Promise.all(shards.map(isSettled))).every(Boolean)) return shards;
       throw new Error(JSON.stringify(shards));
     },
     waitMs,
