@@ -90,7 +90,7 @@ test(
     await machine.shell(`cat /proc/[0-9]*/comm /proc/${pid}/task/*/comm 2>/dev/null | grep -q '^vhost-${pid}$'`);
     await machine.cli("n1", ["vm", "delete", "web", "--yes", ...patient]);
 
-    writeFileSync(join(run.directory, "pc.raw"), bootDisk("login: "));
+    writeFileSync(join(run.directory, "pc.raw"), bootDisk("\r\nlogin: "));
     await machine.cli("n1", ["image", "import", "pc.raw", "--name", "pc", "--ready", "login:", ...patient]);
     await machine.cli("n1", ["vm", "create", "pc", "--image", "pc", "--hyperv", "--offline", "--wait", ...patient]);
     await machine.shell(`grep -q hv-stimer /proc/${(await machine.json("n1", ["vm", "status", "pc"])).pid}/cmdline`);

@@ -3,7 +3,8 @@
 /**
  * Machine code for the BIOS, which loads it at 0x7c00. At each tick of the clock it sends the bytes behind it to port
  * 0x3f8, up to a zero. The BIOS itself still writes there when the boot loader begins. The power button switches the
- * machine off, so that a stop need not wait for Ctrl-Alt-Del.
+ * machine off, so that a stop need not wait for Ctrl-Alt-Del. A text for `--ready` needs a line break: the BIOS may cut
+ * its first copy in two.
  *
  *            xor ax, ax; mov ds, ax; sti; mov dx, 0x602; mov ax, 0x100; out dx, ax
  *     again: mov si, text; mov dx, 0x3f8
