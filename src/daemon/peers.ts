@@ -64,6 +64,8 @@ export interface VmHere {
   readonly diskFault?: DiskFault;
   /** Set if disk requests of the guest have hung for a minute; for people. */
   readonly diskStall?: string;
+  /** Why the guest gets its changed disks only at its next start. */
+  readonly diskWaitsFor?: string;
   /** See `VmHandle`. */
   readonly lateBoot?: string;
   /** See `VmHandle`. */

@@ -8,6 +8,8 @@ import type { Troubled } from "./trouble-warnings.ts";
 export interface TroubleCount {
   /** VMs and services that do not work. */
   readonly down: number;
+  /** VMs and services that may be down, because their state is not known. */
+  readonly unknown: number;
   /** Scheduled backups that have failed or are missing. */
   readonly failedBackups: number;
   /** All other troubles of VMs, services and members. */
@@ -23,18 +25,22 @@ export function countTroubles(
   const warnings = ofVms.flat().filter(({ severity, kind }) => severity !== "down" && kind !== "no-backup");
   // A member that does not answer reports nothing, and has the trouble `silent`.
   const ofNodes = nodes.reduce((sum, { status }) => sum + (status?.troubles.length ?? 1), 0);
+  const outages = ofVms.flatMap((troubles) => troubles.find(({ severity }) => severity === "down") ?? []);
+  const unknown = outages.filter(({ kind }) => kind === "unknown").length;
   return {
-    down: ofVms.filter((troubles) => troubles.some(({ severity }) => severity === "down")).length,
+    down: outages.length - unknown,
+    unknown,
     failedBackups: failed.length,
     others: warnings.length + ofNodes,
   };
 }
 
-export function troubleLine({ down, failedBackups, others }: TroubleCount): string {
-  const total = down + failedBackups + others;
+export function troubleLine({ down, unknown, failedBackups, others }: TroubleCount): string {
+  const total = down + unknown + failedBackups + others;
   if (total === 0) return "no troubles";
   const parts = [
     down > 0 && `${down} ${down === 1 ? "VM or service is" : "VMs or services are"} down`,
+    unknown > 0 && `${unknown} ${unknown === 1 ? "VM or service" : "VMs or services"} may be down`,
     failedBackups > 0 && `${failedBackups} scheduled ${failedBackups === 1 ? "backup has" : "backups have"} failed`,
   ].filter(Boolean);
   return `${total} ${total === 1 ? "trouble" : "troubles"}${parts.length === 0 ? "" : `: ${parts.join(", and ")}`}`;

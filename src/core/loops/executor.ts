@@ -168,6 +168,11 @@ export class Executor {
     return moveFacts(this.#worker, vm);
   }
 
+  /** Returns why the guest gets the disks that the state shows only at its next start. */
+  diskWaitOf(uuid: string): string | undefined {
+    return this.#worker.diskWatches.get(uuid)?.pending?.reason;
+  }
+
   /** Returns the change of the disks that another job delays. The state already shows the new disks. */
   delayedJobsOf(uuid: string): readonly JobStatus[] {
     const first = awaitedJob(this.#worker, uuid, "resize");

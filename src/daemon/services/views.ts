@@ -237,6 +237,7 @@ export function vmView(
     | "bridgeWarnings"
     | "firewall"
     | "qemuWarnings"
+    | "diskWaitsFor"
     | "unconfined"
     | "guest"
     | "scrub"
@@ -257,7 +258,7 @@ export function vmView(
   const details: ViewDetails = Object.assign(
     detailsOf(vm, shown.obstacle, level),
     shown.isOutdated ? doubtedDetails(vm, shown.doubt) : {},
-    { isolated, unconfined, secondCopy, guest: here.guest, scrub: here.scrub },
+    { isolated, unconfined, secondCopy, guest: here.guest, scrub: here.scrub, diskWaitsFor: here.diskWaitsFor },
     here.leaseLoss ?? {},
     here.diskStall === undefined ? {} : { diskStall: here.diskStall },
     here.bridgeWarnings === undefined ? {} : { bridgeWarnings: here.bridgeWarnings },

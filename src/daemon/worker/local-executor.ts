@@ -308,6 +308,7 @@ export class LocalExecutor {
     const guest = handle?.guest;
     const vm = getVmByUuid(this.#options.state(), uuid);
     const leaseLoss = vm && this.#executor.leaseLossOf(vm);
+    const diskWaitsFor = this.#executor.diskWaitOf(uuid);
     return {
       ...(guest === undefined ? {} : { guest }),
       pid: handle?.identity.pid ?? 0,
@@ -317,6 +318,7 @@ export class LocalExecutor {
       ...files,
       ...(storageFailure === undefined ? {} : { storageFailure }),
       ...(poolWait === undefined ? {} : { poolWait }),
+      ...(diskWaitsFor === undefined ? {} : { diskWaitsFor }),
       ...(blocked === null ? {} : { blocked }),
       ...(handle?.freezer?.isFrozen === true ? { isFrozen: true } : {}),
       ...(leaseLoss && { leaseLoss }),

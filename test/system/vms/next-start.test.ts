@@ -55,8 +55,8 @@ describe.skipIf(reason !== undefined)("one start of a guest", () => {
   beforeAll(async () => {
     cluster = await run.cluster(2, steadyVms);
     await cluster.work("--cpus", "8", "--memory", "1024", "--disk", "256");
-    await importImage("system", bootDisk("FROM-DISK "));
-    await importImage("rescue", bootIso("FROM-CD "), "FROM-");
+    await importImage("system", bootDisk("\r\nFROM-DISK"));
+    await importImage("rescue", bootIso("\r\nFROM-CD"), "FROM-");
   });
 
   test("a BIOS boots the CD once, and neither the boot deadline nor a health check ends that guest", async () => {
@@ -82,7 +82,7 @@ describe.skipIf(reason !== undefined)("one start of a guest", () => {
   test("a VM without --cdrom boots its installer again", async () => {
     const { vm } = await json(`vm create installed --image rescue --disk 1 --node n1 ${waits}`);
     await json(`vm stop installed --force ${waits}`);
-    writeFileSync(join(cluster.node("n1").dataDir, "vms", vm.uuid, "disk.raw"), bootDisk("FROM-DISK "), { flag: "r+" });
+    writeFileSync(join(cluster.node("n1").dataDir, "vms", vm.uuid, "disk.raw"), bootDisk("\r\nFROM-DISK"), { flag: "r+" });
     await json(`vm start installed ${waits}`);
     expect(await booted("installed")).toBe("DISK");
     await json(`vm restart installed --boot cdrom --force ${waits}`);
@@ -139,13 +139,14 @@ describe.skipIf(reason !== undefined)("one start of a guest", () => {
       inGuest(name, `for d in /dev/vd*; do [ ! -b $d ] || printf ${text} | dd of=$d conv=fsync; done`);
 
     test.for([
-      { name: "bare", flags: "", changes: ["volume create bare a --size 2"], before: "", after: "a 2" },
+      { name: "bare", flags: "", changes: ["volume create bare a --size 2"], before: "", after: "a 2", totalMib: 2 },
       {
         name: "one",
         flags: " --disk 4",
         changes: ["volume create one a --size 2"],
         before: "root 4 @",
         after: "a 2 root 4 @",
+        totalMib: 6,
       },
       ...[1, 2].map((replicas) => ({
         name: `grown${replicas}`,
@@ -153,8 +154,9 @@ describe.skipIf(reason !== undefined)("one start of a guest", () => {
         changes: [`volume detach grown${replicas} b`, `vm resize grown${replicas} --volume a --disk 6`],
         before: "a 2 @ b 3 @ root 4 @",
         after: "a 6 @ root 4 @",
+        totalMib: 13,
       })),
-    ])("$name", { timeout: 4 * waitMs }, async ({ name, flags, changes, before, after }) => {
+    ])("$name", { timeout: 4 * waitMs }, async ({ name, flags, changes, before, after, totalMib }) => {
       await json(`vm create ${name} --node n1${flags} ${waits}`);
       for (const change of changes) await json(change);
       for (const to of ["n2", "n1"]) {
@@ -164,8 +166,13 @@ describe.skipIf(reason !== undefined)("one start of a guest", () => {
         expect(await disksOf(name)).toBe(before.replaceAll("@", to));
       }
       await write(name, "ok");
+      const status = async () => succeeded(await cluster.any.cli(["vm", "status", name])).stdout;
+      await expect.poll(status, { timeout: waitMs }).toMatch(/^disk change +waits for the next start: \S/m);
       await json(`vm restart ${name} ${waits}`);
       expect(await disksOf(name)).toBe(after.replaceAll("@", "ok"));
+      expect(await status()).not.toContain("disk change");
+      await json(`snapshot create ${name} after`);
+      expect((await json(`snapshot list ${name}`)).snapshots).toMatchObject([{ bytes: totalMib * 2 ** 20 }]);
       await json(`vm delete ${name} ${waits}`);
     });
 

@@ -78,6 +78,8 @@ interface VmDetails extends SettingDetails, Pick<VmRecord, "attempts" | "killed"
   readonly killReason?: string;
   /** Set if its disk requests have hung for a minute. */
   readonly diskStall?: string;
+  /** Why the guest gets its changed disks only at its next start. */
+  readonly diskWaitsFor?: string;
   /** Addresses of the guest, as far as they are known. */
   readonly addresses?: readonly string[];
 }
@@ -364,7 +366,7 @@ function nextStartText({ present, wanted }: ViewedSettings): string | null {
 
 /** What the guest sees as its machine. */
 function machineFields(vm: VmView, details: VmDetails): readonly (readonly [string, Cell])[] {
-  const { disks = [], boot, folders = [], devices = [], guest } = details;
+  const { disks = [], diskWaitsFor, boot, folders = [], devices = [], guest } = details;
   return [
     ["driver", vm.driver],
     ["cpus", vm.cpus],
@@ -375,6 +377,10 @@ function machineFields(vm: VmView, details: VmDetails): readonly (readonly [stri
       vm.diskMib === 0
         ? "none"
         : `${formatMebibytes(vm.diskMib)}${disks.length === 0 ? "" : `: ${disks.map(diskText).join(", ")}`}`,
+    ],
+    [
+      "disk change",
+      diskWaitsFor === undefined ? null : { text: `waits for the next start: ${diskWaitsFor}`, tone: "warning" },
     ],
     [
       "image",

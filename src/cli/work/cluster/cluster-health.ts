@@ -77,7 +77,7 @@ export function clusterHealth(
 }
 
 function hasFailure(troubles: TroubleCount | undefined): boolean {
-  return troubles !== undefined && troubles.down + troubles.failedBackups > 0;
+  return troubles !== undefined && troubles.down + troubles.unknown + troubles.failedBackups > 0;
 }
 
 function duplicateWarnings(nodes: readonly ReachedNode[]): readonly string[] {

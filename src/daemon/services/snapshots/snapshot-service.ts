@@ -16,6 +16,7 @@ import type {
 import type { CallContext, ServiceHandlers } from "../../../transport/service.ts";
 import type { Init } from "../../../transport/wire.ts";
 import { titleOf } from "../../../base/workload-name.ts";
+import { diskBytesOf } from "../../../drivers/disks/snapshots/snapshot-description.ts";
 import { isUuid } from "../../../drivers/vm-name.ts";
 import { reportUntil } from "../../worker/backups/heartbeat.ts";
 import { hasVolumeHere } from "../../worker/backups/point-in-time-views.ts";
@@ -98,7 +99,8 @@ async function listSnapshots(
     nodeId: vm.owner,
     nodeName: state.workers.get(vm.owner)?.name ?? vm.owner,
     snapshots: withLabels(found, vm.owner).map(([snapshot, one]) => {
-      const { createdMs, bytes, usedBytes, node: nodeId, nodeName } = one;
+      const { createdMs, usedBytes, node: nodeId, nodeName } = one;
+      const bytes = diskBytesOf(one);
       return { snapshot, createdMs, bytes, usedBytes, nodeId, nodeName, ...rollbackEffects(vm, one) };
     }),
     unreachable: unreachable.map(({ node, nodeName, error }) => {

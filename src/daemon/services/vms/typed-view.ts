@@ -45,6 +45,7 @@ export interface ViewDetails extends Omit<SettingDetails, "timeoutMs" | "boot"> 
   readonly onLeaseLoss?: string;
   readonly killReason?: string;
   readonly diskStall?: string | undefined;
+  readonly diskWaitsFor?: string | undefined;
   readonly rollbacks?: number | undefined;
   readonly attempts?: number | undefined;
   readonly graceMs?: number | undefined;
@@ -158,6 +159,7 @@ function statusOf(details: ViewDetails): Init<VmStatus> {
     onLeaseLoss: details.onLeaseLoss,
     killReason: details.killReason,
     diskStall: details.diskStall,
+    diskWaitsFor: details.diskWaitsFor,
     state,
     start,
     attempts,

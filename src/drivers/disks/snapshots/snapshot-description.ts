@@ -1,7 +1,7 @@
 /** What `snapshots/NAME.json` says about a snapshot. Snapshots of earlier releases have no such file. */
 
 import { UserError } from "../../../base/errors.ts";
-import { disksOf, rangesOf, type Volume } from "../../../core/state-machine/model/disks/volume-layout.ts";
+import { disksOf, rangesOf, usedMib, type Volume } from "../../../core/state-machine/model/disks/volume-layout.ts";
 import { type VolumeContent, withTail } from "../../../core/state-machine/model/disks/layout-note.ts";
 
 export interface SnapshotDescription {
@@ -40,6 +40,12 @@ export function contentOfSnapshot(snapshot: {
   const { description } = snapshot;
   const bytes = Math.min(snapshot.bytes, description?.bytes ?? Infinity);
   return description && { layout: withTail(description.layout, bytes), bytes };
+}
+
+/** Returns the size of the disks in a snapshot. Its file is larger if a disk was deleted or relocated. */
+export function diskBytesOf(snapshot: Parameters<typeof contentOfSnapshot>[0]): number {
+  const layout = contentOfSnapshot(snapshot)?.layout;
+  return layout?.disks === undefined ? snapshot.bytes : Math.min(snapshot.bytes, usedMib(layout) * 2 ** 20);
 }
 
 /** Throws if the file of a snapshot has lost its end. */

@@ -46,7 +46,8 @@ test.each(casesOf(vmTroubleTable))("no front end calls a VM well: $kind", ({ kin
   expect(warningsAbout([vm])).toEqual(withSection.includes(kind) ? [] : [expect.stringMatching(/^VM db .*the cause/)]);
   const failed = kind === "no-backup" ? [{} as BackupView] : [];
   const count = countTroubles({ vm: [vm], service: [] }, failed, []);
-  expect([troubleLine(count).split(":")[0], count.down]).toEqual(["1 trouble", Number(trouble.severity === "down")]);
+  expect(troubleLine(count).split(":")[0]).toBe("1 trouble");
+  expect([count.down, count.unknown]).toEqual(kind === "unknown" ? [0, 1] : [Number(trouble.severity === "down"), 0]);
   const state = stateOf([vm]);
   expect(listPage(state.workloads.vm, new URLSearchParams()).rows[0]?.state.tone).toMatch(/^(wait|bad)$/);
   expect(overviewPage(state).headline).not.toBe("db runs");

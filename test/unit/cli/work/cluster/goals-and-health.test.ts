@@ -168,10 +168,11 @@ describe("the health of a cluster", () => {
   };
 
   test.each([
-    [{ down: 0, failedBackups: 0, others: 0 }, 0, "no troubles"],
-    [{ down: 0, failedBackups: 0, others: 2 }, 0, "2 troubles"],
-    [{ down: 1, failedBackups: 0, others: 0 }, 1, "1 trouble: 1 VM or service is down"],
-    [{ down: 0, failedBackups: 2, others: 1 }, 1, "3 troubles: 2 scheduled backups have failed"],
+    [{ down: 0, unknown: 0, failedBackups: 0, others: 0 }, 0, "no troubles"],
+    [{ down: 0, unknown: 0, failedBackups: 0, others: 2 }, 0, "2 troubles"],
+    [{ down: 1, unknown: 0, failedBackups: 0, others: 0 }, 1, "1 trouble: 1 VM or service is down"],
+    [{ down: 0, unknown: 1, failedBackups: 0, others: 0 }, 1, "1 trouble: 1 VM or service may be down"],
+    [{ down: 0, unknown: 0, failedBackups: 2, others: 1 }, 1, "3 troubles: 2 scheduled backups have failed"],
   ])("with healthy members and %j has the exit status %i", (troubles, status, line) => {
     const { answer, exit } = clusterHealth({ nodes: [up("n1"), up("n2"), up("n3")], wantedVoters: 5 }, [], troubles);
     expect([exit, answer.notes?.at(-1)]).toEqual([status, line]);
