@@ -82,7 +82,9 @@ describe.skipIf(reason !== undefined)("one start of a guest", () => {
   test("a VM without --cdrom boots its installer again", async () => {
     const { vm } = await json(`vm create installed --image rescue --disk 1 --node n1 ${waits}`);
     await json(`vm stop installed --force ${waits}`);
-    writeFileSync(join(cluster.node("n1").dataDir, "vms", vm.uuid, "disk.raw"), bootDisk("\r\nFROM-DISK"), { flag: "r+" });
+    writeFileSync(join(cluster.node("n1").dataDir, "vms", vm.uuid, "disk.raw"), bootDisk("\r\nFROM-DISK"), {
+      flag: "r+",
+    });
     await json(`vm start installed ${waits}`);
     expect(await booted("installed")).toBe("DISK");
     await json(`vm restart installed --boot cdrom --force ${waits}`);

@@ -355,3 +355,33 @@ test.for([8, 9])("a test is an event from level 9 on, and only for the tested ba
   }
   expect(stage.events("tested")).toHaveLength(level === 9 ? 6 : 0);
 });
+
+test("a file that has vanished fails the backup, unless it was pruned by hand", () => {
+  const stage = new Stage(10);
+  const { log } = stage;
+  log.accept(scheduling("nightly", { all: false, vms: ["a"], cluster: false }));
+  const run = (catalogue: object) => {
+    log.timeMs += 1_000;
+    log.accept({ kind: "backup-run", name: name("nightly") });
+    stage.finish({ good, catalogue: { of: "id-nightly", ...catalogue } });
+    return [stage.rows[0]!.catalogue?.names, stage.rows[0]!.problem?.kind];
+  };
+  expect(run({ added: ["1", "2", "3"] })).toEqual([["1", "2", "3"], undefined]);
+  log.accept({ kind: "backup-forget", name: name("nightly"), files: ["1"] });
+  expect(run({ lost: ["1"] })).toEqual([["2", "3"], undefined]);
+  expect(run({ lost: ["2"] })).toEqual([["3"], "failed"]);
+});
+
+test("a failed test is remembered until its file is reported as good", () => {
+  const stage = new Stage(10);
+  const author = { number: 1, name: "ann" };
+  const run = (outcome: object) => {
+    stage.log.accept({ kind: "backup-run", name: name("nightly"), vm: name("a"), author });
+    expect(stage.rows).toMatchObject([{ vm: "a", author }]);
+    stage.finish(outcome);
+    return stage.rows[0]!.failedTests;
+  };
+  expect(run({ failure: "it has not booted", failedTest: "1" })).toEqual(["1"]);
+  expect(run({ good: { ...good, file: "a/2" } })).toEqual(["1"]);
+  expect(run({ good: { ...good, file: "a/1" } })).toBeUndefined();
+});

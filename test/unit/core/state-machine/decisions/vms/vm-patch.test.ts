@@ -3,7 +3,12 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Command, VmSettings } from "../../../../../../src/core/state-machine/model/commands.ts";
 import { healthOf } from "../../../../../../src/core/state-machine/model/vms/health.ts";
-import { firstBootLevel, patchLevel, pendingMoveLevel } from "../../../../../../src/core/state-machine/model/level.ts";
+import {
+  firstBootLevel,
+  nicSlotLevel,
+  patchLevel,
+  pendingMoveLevel,
+} from "../../../../../../src/core/state-machine/model/level.ts";
 import type {
   HealthCheck,
   PublishedPort,
@@ -213,4 +218,22 @@ test("from level 10 on, a VM with pending settings moves live to a worker that c
   restart();
   log.accept(report("web", "running", vm().generation, { node: "n3" }));
   expect([vm().spec.memoryMib, vm().next]).toEqual([100, undefined]);
+});
+
+test("a restored VM keeps its ancestors, and the slots of its interfaces when one of them goes", () => {
+  begin(nicSlotLevel);
+  const nics = [5, 6].map((last) => ({ bridge: "br0", addresses: [`10.0.0.${last}/24`] }));
+  const copy = { ...qemu, start: false, nics, restoredFrom: ["uuid-web"] };
+  expect(log.refuse(create("copy", { ...copy, nicSlots: [1, 1] }))).toContain("needs a slot of its own");
+  log.accept(create("copy", { ...copy, nicSlots: [0, 2] }));
+  log.accept(set({ nics: nics.slice(1) }, {}, "copy"));
+  expect(vm("copy").spec).toMatchObject({ nicSlots: [2], restoredFrom: ["uuid-web"] });
+});
+
+test("a live migration records the disks that the guest has", () => {
+  begin(pendingMoveLevel);
+  log.accept(worker("n2", { drivers: ["qemu"] }));
+  const layout = { diskMib: 0 };
+  log.accept({ kind: "vm-carry", name: name("web"), to: "n2", layout });
+  expect(vm().migration).toMatchObject({ to: "n2", live: true, layout });
 });
