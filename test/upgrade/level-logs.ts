@@ -9,7 +9,14 @@ import { GoldenPlayer, goldenLogOf, type Outcome, type Step } from "./golden-log
 import { machine } from "./second-level.ts";
 import { digits } from "./third-level.ts";
 
-const ordinals: Readonly<Record<number, string>> = { 5: "fifth", 6: "sixth", 7: "seventh", 8: "eighth", 9: "ninth" };
+const ordinals: Readonly<Record<number, string>> = {
+  5: "fifth",
+  6: "sixth",
+  7: "seventh",
+  8: "eighth",
+  9: "ninth",
+  10: "tenth",
+};
 
 export const levelLogOf = (level: number): URL => goldenLogOf(`${ordinals[level]}-level`);
 export const ownLogOf = (level: number): URL => goldenLogOf(`${ordinals[level]}-level-own`);

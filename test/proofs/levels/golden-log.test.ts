@@ -72,6 +72,7 @@ test.each([
   { level: 7, file: levelLogOf(7), logsAt: diskLogsAt, play: playRaised },
   { level: 8, file: levelLogOf(8), logsAt: diskLogsAt, play: playRaised },
   { level: 9, file: levelLogOf(9), logsAt: diskLogsAt, play: playRaised },
+  { level: 10, file: levelLogOf(10), logsAt: diskLogsAt, play: playRaised },
 ])(
   "at level $level the logs give the same digests as in the release that added the level, also if the cluster is raised within a log",
   ({ level, file, logsAt: logsOf, play }) => {
@@ -92,7 +93,7 @@ test.each([
   },
 );
 
-test.each([5, 6, 7, 8, 9])(
+test.each([5, 6, 7, 8, 9, 10])(
   "the own logs of level %i give the same digests as then, and accept each of its commands",
   (level) => {
     const kinds = readLines<OwnLog>(ownLogOf(level)).flatMap(({ steps, digests }, index) => {
@@ -108,7 +109,7 @@ test.each([5, 6, 7, 8, 9])(
   },
 );
 
-test.each([9])("the own logs of level %i accept each of its fields", (level) => {
+test.each([9, 10])("the own logs of level %i accept each of its fields", (level) => {
   const used = readLines<OwnLog>(ownLogOf(level)).flatMap(({ steps }) => playOwn(steps, level).accepted);
   expect(levels[level]!.fields.filter((field) => !used.includes(field))).toEqual([]);
 });
@@ -123,7 +124,7 @@ test("the data of former versions has less than 200 kB up to level 6, and less t
       .map((name) => `${directory}/${name}`),
   );
   const bytes = files.reduce((sum, path) => sum + statSync(path).size, 0);
-  const logs = [7, 8, 9].map((level) => statSync(levelLogOf(level)).size + statSync(ownLogOf(level)).size);
+  const logs = [7, 8, 9, 10].map((level) => statSync(levelLogOf(level)).size + statSync(ownLogOf(level)).size);
   const later = [...logs, statSync(`${directories[1]}/7072aec3-answers.json.br`).size];
   expect(later.reduce((rest, size) => rest - size, bytes)).toBeLessThan(200_000);
   expect(Math.max(...later)).toBeLessThan(20_000);
