@@ -76,7 +76,9 @@ describe.skipIf(missingForQemu("qemu-nbd") !== null)("a stopped VM", () => {
     await write("cache", "warm");
     await write("logs", "friday");
     // Its content moves only at the next start.
-    await must("vm resize db --volume cache --disk 3");
+    expect(succeeded(await give("vm resize db --volume cache --disk 3")).stdout).toBe(
+      "disk cache of VM db has 3 MiB\n",
+    );
     await must("vm migrate db --to n2", ...waits);
 
     const { stderr } = succeeded(await give("snapshot restore db safe --yes"));

@@ -31,7 +31,7 @@ export default class VmResize extends DaemonCommand {
       json: { name, diskMib: resized.diskMib, changed, waitsFor: waitsFor || null, index },
       notes:
         waitsFor === "" ? [] : [`the guest gets the new size at the latest when VM ${name} starts again: ${waitsFor}`],
-      text: () => `the disk of VM ${name} has ${formatMebibytes(resized.diskMib)}`,
+      text: () => `${disk ? `disk ${disk}` : "the disk"} of VM ${name} has ${formatMebibytes(resized.diskMib)}`,
     });
   }
 }
