@@ -78,7 +78,7 @@ export function systemErrorOf(thrown: unknown): UserError | null {
   const [storageCode, problem, next] = (syscall !== undefined && storageReasons[code ?? ""]) || [];
   if (storageCode !== undefined && next !== undefined)
     return new UserError(storageCode, `cannot ${syscall} ${path ?? "a file"}: ${problem}`, { next });
-  // Node.js names no path if a directory is read.
+  // The error of a read has no path.
   if (code === "EISDIR" && path === undefined)
     return new UserError("FAILED", "a directory was given in place of a file", { next: "Name a file." });
   const reason = code === undefined ? undefined : systemReasons[code];

@@ -271,7 +271,8 @@ describe("the timer", { timeout: 90_000 }, () => {
     const { vm, guard } = await servedAlone();
     expect(parentOf(fixture.running(vm)!)).toBe(guard.guard);
     const files = readdirSync(`/proc/${guard.guard}/fd`).map((file) => readlinkSync(`/proc/${guard.guard}/fd/${file}`));
-    expect(files.filter((file) => !/^(pipe:|\/dev\/null$|\/proc\/uptime$)/.test(file))).toEqual([]);
+    // With some builds of Node.js, each process inherits /dev/urandom from the main process of Vitest.
+    expect(files.filter((file) => !/^(pipe:|\/dev\/(null|urandom)$|\/proc\/uptime$)/.test(file))).toEqual([]);
   });
 });
 

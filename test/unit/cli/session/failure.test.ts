@@ -1,4 +1,4 @@
-import { readFile } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { describe, expect, test } from "vitest";
 import { failureOf } from "../../../../src/cli/session/failure.ts";
@@ -97,7 +97,8 @@ describe("a failure", () => {
   });
 
   test("of a directory in place of a file is an error of the user, also without its name", async () => {
-    const thrown: unknown = await readFile(tmpdir()).catch((error: unknown) => error);
+    await using directory = await open(tmpdir());
+    const thrown: unknown = await directory.read().catch((error: unknown) => error);
     expect(failureOf(thrown, "blixard cluster restore")).toMatchObject({
       exit: 1,
       json: { error: { code: "FAILED", message: "a directory was given in place of a file" } },
