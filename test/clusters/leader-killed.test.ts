@@ -92,9 +92,8 @@ test("no acknowledged write is lost if three leaders are killed one after anothe
 
 test("votes are granted before the election timeout if connections to the former leader are refused", async () => {
   // With the default timeout, a busy machine may begin the election before it has tried a connection.
-  const timeoutMs = Math.ceil(atThisPace(2_000));
-  // The default bound for stalled disks is a multiple of the timeout, and may not exceed a minute.
-  const flags = ["--heartbeat", "200ms", "--election-timeout", `${timeoutMs}ms`, "--disk-stall-bound", "60s"];
+  const timeoutMs = Math.ceil(Math.min(atThisPace(2_000), 20_000));
+  const flags = ["--heartbeat", "200ms", "--election-timeout", `${timeoutMs}ms`];
   const patient = await run.cluster(3, { flags });
   // A daemon grants no early vote during its first election timeout.
   await sleep(timeoutMs);

@@ -177,7 +177,7 @@ export interface DaemonConfig {
 export function parseConfig(options: DaemonOptions): DaemonConfig {
   const { heartbeatMs = defaultRaftOptions.heartbeatMs, electionTimeoutMs = defaultRaftOptions.electionTimeoutMs } =
     options;
-  const { diskStallMs = electionTimeoutMs * 3, clockDriftPpm = null } = options;
+  const { diskStallMs = Math.min(electionTimeoutMs * 3, 60_000), clockDriftPpm = null } = options;
   checkTimes(heartbeatMs, electionTimeoutMs, diskStallMs);
   checkDrift(clockDriftPpm);
   checkListen(options);
@@ -276,15 +276,21 @@ function watchCacheLimits({
 }
 
 function checkTimes(heartbeatMs: number, electionTimeoutMs: number, diskStallMs: number): void {
-  const wrong = (message: string, next = "Choose a heartbeat of at most half the election timeout."): never => {
+  const wrong = (message: string, next: string): never => {
     throw new UserError("INVALID_CONFIG", message, { next });
   };
   if (!Number.isInteger(heartbeatMs) || heartbeatMs < 10)
-    wrong(`a heartbeat of ${heartbeatMs} ms is too short; 10 is the least`);
+    wrong(`a heartbeat of ${heartbeatMs} ms is too short`, "Give a --heartbeat of at least 10ms.");
   if (!Number.isInteger(electionTimeoutMs) || electionTimeoutMs > 60_000)
-    wrong(`an election timeout of ${electionTimeoutMs} ms is too long`);
+    wrong(
+      `an election timeout of ${electionTimeoutMs} ms is too long`,
+      "Give an --election-timeout of at most a minute.",
+    );
   if (electionTimeoutMs < heartbeatMs * 2)
-    wrong(`an election timeout of ${electionTimeoutMs} ms is too short for a heartbeat of ${heartbeatMs} ms`);
+    wrong(
+      `an election timeout of ${electionTimeoutMs} ms is too short for a heartbeat of ${heartbeatMs} ms`,
+      "Choose a heartbeat of at most half the election timeout.",
+    );
   if (!Number.isInteger(diskStallMs) || diskStallMs < electionTimeoutMs || diskStallMs > 60_000) {
     wrong(
       `a disk stall bound of ${diskStallMs} ms is not between the election timeout and a minute`,

@@ -16,6 +16,20 @@ test("the default times fit together, and leases are off by default", () => {
   expect(parseConfig({ ...given, diskStallMs: 900 }).diskStallAdapts).toBe(false);
 });
 
+test("each election timeout up to a minute works with the default bound on writes", () => {
+  expect(parseConfig({ ...given, electionTimeoutMs: 60_000 }).diskStallMs).toBe(60_000);
+});
+
+test.each<readonly [Partial<DaemonOptions>, string]>([
+  [{ heartbeatMs: 9 }, "--heartbeat of at least 10ms"],
+  [{ electionTimeoutMs: 60_001 }, "--election-timeout of at most a minute"],
+  [{ heartbeatMs: 200 }, "at most half the election timeout"],
+])("the advice for %o is: %s", (options, advice) => {
+  expect(() => parseConfig({ ...given, ...options })).toThrow(
+    expect.objectContaining({ place: { next: expect.stringContaining(advice) } }),
+  );
+});
+
 test.each<readonly [string, Partial<DaemonOptions>]>([
   ["a heartbeat longer than half the election timeout", { heartbeatMs: 200 }],
   ["a bound on writes shorter than the election timeout", { diskStallMs: 299 }],
