@@ -17,7 +17,8 @@ const sha256Of = (data: Uint8Array): Buffer => hash("sha256", data, "buffer");
 async function connected(vm: Partial<ServiceHandlers["vm"]>) {
   const { server, address } = await startServer(handlersOf({ vm }));
   const relay = await startRelay(address);
-  const client = connectClient(relay.address, { timeoutMs: 20_000 });
+  // The time of a chunk includes its wait behind all others.
+  const client = connectClient(relay.address, { timeoutMs: 150_000 });
   onTestFinished(() => client.close());
   await client.cluster.identify({});
   return { server, relay, client };
