@@ -2,7 +2,7 @@ import { resolve, type Apply } from "./compile-apply.ts";
 import { compileFold } from "./compile-fold.ts";
 import { compileExpression } from "./compile.ts";
 import { TlaError } from "../values/fault.ts";
-import { primesParameter } from "./mentions.ts";
+import { mentions, primesParameter } from "./mentions.ts";
 import { newFrame, FrameLayout, Thunk, type Callable, type Code, type Frame } from "./registers.ts";
 import { distance, makeOperator, outer, Scope, type CompiledOperator, type Operator } from "./scope.ts";
 import type { Expression, OperatorDefinition, Parameter } from "../parse/syntax.ts";
@@ -91,7 +91,8 @@ function calleeFrame(compiled: CompiledOperator, frame: Frame, steps: number): F
 
 /**
  * Caches the value of a definition without parameters: forever if it reads no variable, otherwise as long as the state
- * does not change.
+ * does not change. The trail of a step must not depend on what is cached: it gets all branches of a definition that
+ * mentions a variable, and none of another.
  */
 function keptValue(operator: Operator, compiled: CompiledOperator): Code {
   const { compilation } = operator.home;
@@ -99,15 +100,20 @@ function keptValue(operator: Operator, compiled: CompiledOperator): Code {
   let constant: Value | undefined;
   let kept: Value | undefined;
   let keptFor: unknown;
+  let mentionsState: boolean | undefined;
+  const hasBranches = (): boolean => (mentionsState ??= mentions(operator.definition.body, operator.home, "state"));
   return () => {
-    if (constant !== undefined) return constant;
+    const { trail } = compilation;
+    if (constant !== undefined && (trail === undefined || !hasBranches())) return constant;
     const inState = registers.stable && !registers.elsewhere;
-    if (inState && compilation.trail === undefined && keptFor === registers.now && kept !== undefined) {
+    if (inState && trail === undefined && keptFor === registers.now && kept !== undefined) {
       registers.reads += 1;
       return kept;
     }
     const { reads, unstableReads } = registers;
+    const places = trail?.length ?? 0;
     const value = compiled.body(newFrame(compiled.layout.size));
+    if (trail !== undefined && !hasBranches()) trail.length = places;
     if (registers.reads === reads) constant = value;
     else if (inState && registers.unstableReads === unstableReads) {
       kept = value;
