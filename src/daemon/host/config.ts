@@ -56,7 +56,10 @@ export interface DaemonOptions {
   readonly sources?: SettingSources;
   readonly heartbeatMs?: number;
   readonly electionTimeoutMs?: number;
-  /** If a write takes longer, a leader gives up leadership. Default: three election timeouts, more on a slow disk. */
+  /**
+   * If a write takes longer, a leader gives up leadership. Default: three election timeouts but at most a minute, and
+   * more on a slow disk.
+   */
   readonly diskStallMs?: number;
   /**
    * Maximum drift between the clocks of two nodes, in millionths. With it, leaders answer reads under a lease. Default:

@@ -133,7 +133,7 @@ export default class NodeStart extends LocalCommand {
     }),
     "disk-stall-bound": Flags.custom<number>({ parse: async (text) => parseDuration(text) })({
       description:
-        "A leader whose disk write takes longer gives up leadership. [default: three election timeouts; on a slow disk up to a quarter of the lease]",
+        "A leader whose disk write takes longer gives up leadership. [default: three election timeouts, at most 1m; on a slow disk up to a quarter of the lease]",
       helpValue: "TIME",
     }),
     "clock-drift-bound": Flags.custom<number>({ parse: async (text) => parseDrift(text) })({
