@@ -94,9 +94,16 @@ async function answer(site: Site, request: IncomingMessage, response: ServerResp
 }
 
 async function answerUser(site: Site, exchange: Exchange, route: UserRoute): Promise<void> {
-  try {
+  const serve = async (): Promise<void> => {
     const visitor = await site.admit(exchange, route);
     if (!exchange.signal.aborted) await route.handle(exchange, visitor);
+  };
+  try {
+    await serve().catch(async (thrown: unknown) => {
+      // The daemon closes the connection of a login that has ended, which looks like a failure of the daemon.
+      if (userErrorOf(thrown)?.code === "UNREACHABLE") await site.admit(exchange, route);
+      throw thrown;
+    });
   } catch (thrown) {
     if (thrown instanceof WebRefusal) await site.onRefusal?.(exchange, route, thrown);
     throw thrown;

@@ -222,6 +222,29 @@ test("a login ends with its time and with its user, and its streams also with it
   expect(await statusOf("/live", { as: viewer })).toBe(200);
 });
 
+test.for([
+  ["/session/nodes", "sven"],
+  ["/api/v1/cluster/get-web", "tina"],
+] as const)("a request for %s that meets the end of its login does not blame the daemon", async ([path, name]) => {
+  const statuses = new Set<number | undefined>();
+  for (let round = 0; round < 3; round++) {
+    const login = await site.addUser(name, "viewer");
+    const token = path.startsWith("/api/") ? (await node.json(["user", "token", name, "--api"])).token : null;
+    const asked = token === null ? { as: login } : { as: null, headers: { authorization: `Bearer ${token}` } };
+    expect(await statusOf(path, asked)).toBe(200);
+    const askUntilRefused = async () => {
+      for (let count = 0; count < 5_000; count++) {
+        // The end of a login also closes its connections.
+        const status = await statusOf(path, asked).catch(() => 200);
+        statuses.add(status);
+        if (status !== 200) return;
+      }
+    };
+    await Promise.all([...Array.from({ length: 30 }, askUntilRefused), node.json(["user", "remove", name])]);
+  }
+  expect([...statuses].filter((status) => status !== 200)).toEqual([401]);
+});
+
 test("a stranger who guesses must wait, and the user need not", async () => {
   const { name, password } = await site.addUser("gina", "viewer");
   const from = (localAddress: string): Asked => ({ options: { localAddress } });
