@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 
 import { machineObstacle } from "../../../src/drivers/confinement/confinement-support.ts";
 import { countingDisk, countsOn } from "../support/boot-disk.ts";
+import { patientWords } from "../support/ceph-disks.ts";
 import { FailingOwners } from "../support/ceph-failover.ts";
 import { OpenedImage, roundsIn } from "../support/ceph-vm.ts";
 import { missingForCeph, TestCeph } from "../support/ceph.ts";
@@ -22,7 +23,7 @@ const slow = { timeout: 600_000 };
 let cluster: Cluster;
 let ceph: TestCeph;
 
-const give = (line: string): Promise<Json> => cluster.any.json(line.split(" "));
+const give = (line: string): Promise<Json> => cluster.any.json(patientWords(line));
 const directoryOf = ({ ownerName, uuid }: Json): string => join(cluster.node(ownerName).dataDir, "vms", uuid);
 
 async function create(name: string, flags = "--offline"): Promise<Json> {

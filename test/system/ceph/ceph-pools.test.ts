@@ -228,7 +228,7 @@ step("a second pool leaves the first its rights, and is refused while its images
   await give("vm create quick --image loader --memory 32 --disk 4 --storage fast --node n1 --wait");
   await ceph.admin("ceph", "config", "rm", "global", "rbd_default_data_pool");
   await give("vm kill quick --wait");
-  await give("vm resize quick --disk 6");
+  await give(`vm resize quick --disk 6 --timeout ${waitMs}ms`);
   await give("snapshot create db beside-second-pool");
 });
 

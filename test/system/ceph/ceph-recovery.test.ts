@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect } from "vitest";
 
 import { poolCaps } from "../../../src/drivers/ceph/ceph-rights.ts";
-import { CephDisks, draw, until } from "../support/ceph-disks.ts";
+import { CephDisks, draw, patientWords, until } from "../support/ceph-disks.ts";
 import { OpenedImage } from "../support/ceph-vm.ts";
 import { missingForCeph } from "../support/ceph.ts";
 import { type Cluster, shortLeases } from "../support/cluster.ts";
@@ -15,7 +15,7 @@ import { succeeded } from "../support/program.ts";
 import { missingForQemu } from "../support/qemu-here.ts";
 import { useRun } from "../support/run.ts";
 import { story } from "../support/story.ts";
-import { waitMs, type WrittenVm } from "../support/written-vm.ts";
+import type { WrittenVm } from "../support/written-vm.ts";
 
 const run = useRun();
 const step = story("a trial of a recovery", { skip: (missingForQemu() ?? missingForCeph()) !== null });
@@ -27,7 +27,7 @@ let db: WrittenVm;
 let writers: readonly string[];
 afterAll(() => living?.ceph.end());
 
-const give = (line: string) => trial.any.json(line.split(" "));
+const give = (line: string) => trial.any.json(patientWords(line));
 
 const statusOf = async (cluster: Cluster, name: string) => (await cluster.any.cli(["vm", "status", name])).stdout;
 
@@ -167,9 +167,9 @@ step("with the right to remove the entry, it renews it, and has all flushed writ
 step("a VM gets the disks that its image has, and keeps them when one grows", async () => {
   await untilSays(trial, "two", "logs");
   await give("vm resize two --volume root --disk 6");
-  await give(`vm start two --wait --timeout ${waitMs}ms`);
+  await give("vm start two --wait");
   expect(await living.inCeph("two")).toBe("....d......l.Lr....");
-  await give(`vm stop two --force --wait --timeout ${waitMs}ms`);
+  await give("vm stop two --force --wait");
 });
 
 step("an image of 0.4.0 that does not fit the log is not touched, and its VM says why", async () => {

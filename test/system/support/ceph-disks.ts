@@ -51,7 +51,7 @@ export class CephDisks {
   }
 
   give(line: string): Promise<Json> {
-    return this.cluster.any.json(wordsOf(line));
+    return this.cluster.any.json(patientWords(line));
   }
 
   attempt(line: string): Promise<Outcome> {
@@ -146,6 +146,12 @@ export class CephDisks {
     await meanwhile().finally(() => rmSync(stalled));
     return result;
   }
+}
+
+/** A change of disks waits until Ceph and the guest have it, which can take more than the 10 s of a request. */
+export function patientWords(line: string): readonly string[] {
+  const changesDisks = /^(?:vm resize|volume (?:create|attach|detach)) /.test(line) && !/--(?:wait|timeout)/.test(line);
+  return wordsOf(changesDisks ? `${line} --timeout ${waitMs}ms` : line);
 }
 
 function wordsOf(line: string): readonly string[] {
