@@ -111,10 +111,11 @@ describe.for(storedReleases())("the data of %s", (release) => {
     }
   });
 
-  test("single: a fence without a raise can be removed", async () => {
+  test("single: a fence can be removed only if the level was not raised", async () => {
     const dataDir = join(newReader().directory, "single/n1");
     await withStorage(dataDir, (storage) => storage.load().then(() => storage.setFormat(formatOf(newestLevel))));
-    expect(await unfence(dataDir)).toEqual({ name: "n1", level, changed: true });
+    if (level === newestLevel) await expect(unfence(dataDir)).rejects.toThrow(`is at level ${level}`);
+    else expect(await unfence(dataDir)).toEqual({ name: "n1", level, changed: true });
     expect(await withStorage(dataDir, async ({ format }) => format)).toBe(formatOf(level));
   });
 
@@ -138,7 +139,7 @@ describe.for(storedReleases())("the data of %s", (release) => {
         for (const node of cluster.nodes) expectAnswers(await reader.answers(node, Object.keys(answers)), answers);
       };
       await expectContents();
-      expect(new Set(await levels(cluster))).toEqual(new Set([workingLevel]));
+      expect(new Set(await levels(cluster))).toEqual(new Set([Math.max(level, workingLevel)]));
       await raiseLevel(cluster);
       await stopAll(cluster);
       await reader.start(cluster);
