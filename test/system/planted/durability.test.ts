@@ -60,6 +60,8 @@ plantedBug("a voter sends its vote before it is durable", {
   async provoke(cluster) {
     const disk = new SlowDisk(cluster.directory);
     const [n1, n2] = await cluster.form({}, {});
+    // Without a leader, n2 would not make it.
+    await hasMadeHistory(n2);
     await n1.kill9();
     await n2.kill9();
     await cluster.start(n2, { hasBug: true, elections: earlyElections, environment: disk.environment });
