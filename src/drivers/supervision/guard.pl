@@ -202,13 +202,22 @@ sub refuse_launch {
   exit 1;
 }
 
+# Returns the status of the VM if the keeper has exited because of its end. /proc shows that end when the first thread
+# has exited, but there is a status only after the last. The timer still runs.
+sub status_without_keeper {
+  return undef if start_time_of($pid) ne "";
+  kill("KILL", -$pid);
+  sweep();
+  return waitpid($pid, 0) == $pid ? $? : undef;
+}
+
 # Follows the orders of the keeper. Returns the status of the VM, or undef if the keeper has died.
 sub await_end {
   my ($fromKeeper, $toKeeper) = @_;
   # SIGCHLD ends the wait, unless it arrives just before.
   until (waitpid($pid, $WNOHANG) == $pid) {
     is_readable($fromKeeper, 500) or next;
-    sysread($fromKeeper, my $order, 16) or return waitpid($pid, $WNOHANG) == $pid ? $? : undef;
+    sysread($fromKeeper, my $order, 16) or return status_without_keeper();
     set_timer(accept_order($order));
     syswrite($toKeeper, "1");
   }
