@@ -4,8 +4,8 @@ import { cpus } from "node:os";
 import { processorSeconds } from "./control-group.js";
 import { sum } from "./parts.js";
 
-/** The processor time of `yardstickMs` on a 2 GHz Xeon. */
-const referenceMs = 180;
+/** The processor time of `yardstickMs` on a 2 GHz Xeon with Node.js 26. Another major version needs another figure. */
+const referenceMs = 118;
 
 /** Times a fixed computation. Unlike `npm test`, it takes a second, and does not grow with the project. */
 function yardstickMs() {
