@@ -99,7 +99,7 @@ export class FormerClient {
         ? client[method](options)
         : client[method](requests[0], options);
       stream
-        .on("data", (message) => messages.push(message))
+        .on("data", (message) => messages.push(...(name === "Kv.Session" ? answersIn(message) : [message])))
         .on("error", end)
         .on("end", () => end(null));
       if (!definition.requestStream) return;
@@ -108,6 +108,11 @@ export class FormerClient {
       duplex.end();
     }).finally(() => this.#kept ?? client.close());
   }
+}
+
+/** Which answers of a session share a message depends on their timing. */
+function answersIn({ more = [], ...first }: Json): readonly Json[] {
+  return [first, ...more];
 }
 
 /** Returns blixard's error code, which the daemon sends in addition to that of gRPC. */

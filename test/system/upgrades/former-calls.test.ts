@@ -87,7 +87,8 @@ async function callKv(caller: Caller): Promise<void> {
     "Kv.Session",
     { open: randomUUID() },
     { sequence: 1, put: { key: "/d", value: "1" } },
-    { sequence: 2, get: { key: "/d", ...consistent } },
+    // A read may overtake the write, so it takes another key.
+    { sequence: 2, get: { key: "/a", ...consistent } },
   );
 }
 
