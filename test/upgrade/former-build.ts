@@ -35,9 +35,12 @@ export const level8Commit = "31489f4a";
 /** The last program of level 9. */
 export const level9Commit = "7072aec3";
 
+/** Release 0.7.0, the first of level 10. */
+export const level10Commit = "3fc88752";
+
 /** Whether this is the directory of a build whose daemon present commands do not change. */
 export function isOlderThanPromised(directory = ""): boolean {
-  return directory.includes("/blixard-former/") && !directory.endsWith(level9Commit);
+  return directory.includes("/blixard-former/") && ![level9Commit, level10Commit].includes(basename(directory));
 }
 
 /** `missing` is the reason why there is no build. Tests show it when they are skipped. */
@@ -174,7 +177,7 @@ function run(program: string, args: readonly string[], cwd: string): string {
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? "").href) {
-  const commits = [level1Commit, level5Commit, level6Commit, level7Commit, level8Commit, level9Commit];
+  const commits = [level1Commit, level5Commit, level6Commit, level7Commit, level8Commit, level9Commit, level10Commit];
   for (const commit of commits) {
     const { missing } = await formerBuild(commit);
     if (missing === undefined) continue;

@@ -10,7 +10,7 @@ import { RecordedRun } from "./recorded-run.ts";
 
 /** Stories of former levels, from 7 on as their releases have recorded them. Never record them again. */
 const storiesOf = (level: number): string => join(import.meta.dirname, `../../samples/stories-of-level-${level}`);
-const formerStories = [6, 7, 8, 9].flatMap((level) =>
+const formerStories = [6, 7, 8, 9, 10].flatMap((level) =>
   readdirSync(storiesOf(level)).map((name) => [name, level] as const),
 );
 

@@ -6,7 +6,8 @@
 import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { formerBuild, level6Commit, level7Commit, level8Commit, level9Commit } from "../../upgrade/former-build.ts";
+import { formerBuild, level6Commit, level7Commit, level8Commit } from "../../upgrade/former-build.ts";
+import { level9Commit, level10Commit } from "../../upgrade/former-build.ts";
 import { bootDisk } from "../support/boot-disk.ts";
 import { steadyVms } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
@@ -21,13 +22,14 @@ const builds = {
   [level7Commit]: await formerBuild(level7Commit),
   [level8Commit]: await formerBuild(level8Commit),
   [level9Commit]: await formerBuild(level9Commit),
+  [level10Commit]: await formerBuild(level10Commit),
 };
 const [withoutBuild = null] = Object.values(builds).flatMap(({ missing }) => missing ?? []);
 const reason = missingForTofu() ?? missingForQemu("qemu-img") ?? withoutBuild;
 const cutAtEnd = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoq";
 /** 0.5.0 refuses the key above. This one has 29 bytes, and a length that says so. */
 const cutAtLength = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAHXkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl";
-/** 0.6.0 refuses both. */
+/** 0.6.0 and later releases refuse both. */
 const wholeKey = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl";
 
 const configurationIn = (files: string, sshKey: string): string => `
@@ -65,12 +67,12 @@ resource "blixard_key" "limit" {
   value = "7"
 }`;
 
-test.skipIf(reason !== null).for([level6Commit, level7Commit, level8Commit, level9Commit] as const)(
+test.skipIf(reason !== null).for([level6Commit, level7Commit, level8Commit, level9Commit, level10Commit] as const)(
   "the state of %s plans no change, with and without a refresh, and its VM stays valid",
   async (commit) => {
     const program = builds[commit].directory!;
     const cutKey = commit === level8Commit ? cutAtLength : cutAtEnd;
-    const storedKey = commit === level9Commit ? wholeKey : cutKey;
+    const storedKey = commit === level9Commit || commit === level10Commit ? wholeKey : cutKey;
     const files = join(run.directory, commit);
     const file = (name: string, content: string | Buffer): string => (
       writeFileSync(join(files, name), content),
