@@ -61,11 +61,11 @@ export class ValidatedMachines {
     await machine.startDaemon([...(steadyLeader.flags ?? []), ...patience, ...flags]);
   }
 
-  /** Gives n1 and n2 a data network of 19 MiB/s. */
+  /** Gives n1 and n2 a data network of 19 MiB/s, which lets 256 KiB pass at once. */
   async addDataNetwork(): Promise<void> {
     addSecondBridge({ [`${this.#prefix}-n1`]: "198.51.100.1", [`${this.#prefix}-n2`]: "198.51.100.2" });
     for (const one of [this.n1, this.n2])
-      one.do("tc qdisc add dev eth1 root tbf rate 160mbit burst 64kb latency 200ms");
+      one.do("tc qdisc add dev eth1 root tbf rate 160mbit burst 256kb latency 200ms");
     await this.n1.json("cluster", "readdress", "--data-network", "n1=198.51.100.1", "n2=198.51.100.2", ...patience);
   }
 

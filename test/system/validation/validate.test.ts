@@ -75,7 +75,9 @@ step("all checks pass, and a second run at the same time is refused", async () =
   expect(checks["disk-migration n1 → n2"]?.figures?.["pauseMs"]).toBeGreaterThan(0);
   expect(checks["network n1 → n2"]?.figures?.["lossPercent"]).toBe(0);
   const { firstMibPerSecond, dataMibPerSecond } = checks["links n1 → n2"]?.figures ?? {};
-  expect([firstMibPerSecond! > 0, dataMibPerSecond! > 0 && dataMibPerSecond! <= 25]).toEqual([true, true]);
+  expect(firstMibPerSecond).toBeGreaterThan(0);
+  expect(dataMibPerSecond).toBeGreaterThan(0);
+  expect(dataMibPerSecond).toBeLessThanOrEqual(25);
   expect(checks["links n2 → n3"]).toMatchObject({ outcome: "warning", text: expect.stringMatching(/^n3 has no/) });
   expect(validated.output).not.toMatch(/^warning:|The report lacks/m);
   expect(validated.output).toContain("It has no key, token, password, user data or KV value");
