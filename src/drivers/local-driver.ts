@@ -40,7 +40,7 @@ import { spawned, SupervisedVm } from "./supervised-vm.ts";
 import { checkSpec } from "./vm-name.ts";
 import { moveGuardIntoScope } from "./vm-scope.ts";
 import { Watchdog } from "./supervision/watchdog.ts";
-import { findVmProcess, isRunning, processState, recognize, signalVm } from "./vm-process.ts";
+import { findVmProcess, isRunning, killLastThreads, processState, recognize, signalVm } from "./vm-process.ts";
 import { kindOf, titleOf } from "../base/workload-name.ts";
 import { makeVolumeDirectory, unlessStalled } from "./disks/volumes/volume-directory.ts";
 import { notePrepared } from "./disks/copies/stamp-file.ts";
@@ -187,6 +187,8 @@ class LocalDriver implements VmDriver {
     const stored = await readIdentity(dir);
     const mismatch = stored === null ? null : this.#mismatch(stored, dir);
     if (mismatch !== null) return { kind: "foreign", reason: mismatch };
+    const identity = stored === null || isOfFormerBoot(stored) ? null : processIdentity(stored);
+    if (identity !== null) killLastThreads(identity);
     const exit = await establishExit(this.#mechanism, dir, null, null);
     // This is tried again at the next start or removal.
     await unlessStalled(dir, async () => this.#mechanism.release?.(dir)).catch(ignore("POOL_UNAVAILABLE"));

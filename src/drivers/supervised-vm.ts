@@ -53,7 +53,7 @@ import { VmCounters } from "./guests/vm-counters.ts";
 import { removeArrivingVolume } from "./disks/volumes/volume-file.ts";
 import { hasSizeRecord, noteSize, requireIntactVolume } from "./disks/volumes/volume-integrity.ts";
 import type { Evidence } from "./vm-exit.ts";
-import { isActive, isKilled, isRunning, signalKnown } from "./vm-process.ts";
+import { isActive, isKilled, isRunning, killLastThreads, signalKnown } from "./vm-process.ts";
 import { readFenced, type Watchdog } from "./supervision/watchdog.ts";
 import { kindOf, shortName, titleOf } from "../base/workload-name.ts";
 import { unlessStalled } from "./disks/volumes/volume-directory.ts";
@@ -471,8 +471,10 @@ export class SupervisedVm implements VmHandle {
   }
 
   #checkProcess(): void {
+    if (this.#findAlive() !== null) return;
+    killLastThreads(this.identity);
     // For a child, the `exit` event follows, and has more information.
-    if (this.#findAlive() === null && !this.#isChild) void this.#reportExit(null);
+    if (!this.#isChild) void this.#reportExit(null);
   }
 
   /**

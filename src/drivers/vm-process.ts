@@ -62,6 +62,19 @@ export function isRunning({ pid, startTime }: Pick<VmIdentity, "pid" | "startTim
   return now !== null && now.state !== "Z" && now.state !== "X" && now.startTime === startTime;
 }
 
+/**
+ * A process counts as ended when its first thread has, because /proc then shows a zombie. This kills the threads that
+ * are left, so that none runs on beside the next start.
+ */
+export function killLastThreads({ pid, startTime }: Pick<VmIdentity, "pid" | "startTime">): void {
+  if (hasOnlyLastThreads(pid) && processState(pid)?.startTime === startTime)
+    tryOr(() => process.kill(pid, "SIGKILL"), ignore("ESRCH"));
+}
+
+function hasOnlyLastThreads(pid: number): boolean {
+  return processState(pid)?.state === "Z" && numberInStat(pid, 20) > 1;
+}
+
 /** Whether the process can run: it is not stopped, has no pending SIGKILL, and is not in uninterruptible sleep. */
 export function isActive({ pid }: Pick<VmIdentity, "pid">): boolean {
   const status = readProc(pid, "status") ?? "";
@@ -156,9 +169,14 @@ export async function endStragglers(directory: string): Promise<void> {
 }
 
 function hasVariable(pid: number, marker: string): boolean {
-  if (readProc(pid, "environ")?.split("\0").includes(marker) !== true) return false;
-  const state = processState(pid)?.state;
-  return state !== undefined && state !== "Z" && state !== "X";
+  return (readProc(pid, "environ") || environmentOfLastThreads(pid)).split("\0").includes(marker);
+}
+
+/** A thread that has ended shows no environment. */
+function environmentOfLastThreads(pid: number): string {
+  if (!hasOnlyLastThreads(pid)) return "";
+  const threads = tryOr(() => readdirSync(`/proc/${pid}/task`), fallBack([], "process-ended", "denied"));
+  return threads.map((thread) => readProc(pid, `task/${thread}/environ`) ?? "").join("\0");
 }
 
 /** Whether the process belongs to another run directory of the same VM, of which `dir` is a copy. */

@@ -179,9 +179,18 @@ sub leads_its_group {
   return (stat_of($process))[2] == $process;
 }
 
+# A thread that has ended shows no environment. If that is the first one, the others may still run.
+sub environment_of {
+  my ($process) = @_;
+  my $environment = content_of("/proc/$process/environ");
+  return $environment if $environment ne "" || start_time_of($process) ne "";
+  opendir(my $threads, "/proc/$process/task") or return "";
+  return join("\0", map { content_of("/proc/$process/task/$_/environ") } grep { /^\d+$/ } readdir $threads);
+}
+
 sub has_variables {
   my ($process, @variables) = @_;
-  my $environment = "\0" . content_of("/proc/$process/environ") . "\0";
+  my $environment = "\0" . environment_of($process) . "\0";
   return !grep { index($environment, "\0$_\0") < 0 } @variables;
 }
 

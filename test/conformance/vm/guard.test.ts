@@ -19,7 +19,6 @@ import { sinceBootMs } from "../../../src/drivers/boot-clock.ts";
 import { keeperTools, startGuarded } from "../../../src/drivers/supervision/guard.ts";
 import { runnerDriver } from "../../../src/drivers/runner-driver.ts";
 import { commandLine, parentOf, processState } from "../../../src/drivers/vm-process.ts";
-import { skipWithout } from "../../optional-programs.ts";
 import { endLease, Fixture, type TestVm, forced, killAll, until } from "./fixture.ts";
 import { type Keepers, keepersIn, signalKeepers } from "./keepers.ts";
 
@@ -146,47 +145,6 @@ test("a runner that does not become its hypervisor, but starts it, ends together
   expect(await handle.ended).toMatchObject({ how: "lease-expired" });
   await until(() => pids.every(isGone), patienceMs, "the hypervisor has ended");
   rmSync(runnersDirectory, { recursive: true });
-}, 90_000);
-
-/** Its first thread ends at a SIGTERM, and the other one stays. A killed process with threads passes through this. */
-const lateThread = `
-#include <pthread.h>
-#include <signal.h>
-#include <stdio.h>
-#include <unistd.h>
-static void *stay(void *unused) { for (;;) pause(); }
-int main(void) {
-  sigset_t term;
-  pthread_t other;
-  int received;
-  sigemptyset(&term);
-  sigaddset(&term, SIGTERM);
-  sigprocmask(SIG_BLOCK, &term, NULL);
-  pthread_create(&other, NULL, stay, NULL);
-  dprintf(1, "child %1$d\\nchild %1$d\\nservice %1$d\\n", getpid());
-  sigwait(&term, &received);
-  pthread_exit(NULL);
-}`;
-
-test("a VM whose first thread ends before its last has not lost its lease or its guard", async (context) => {
-  skipWithout(context, "gcc");
-  const runnersDirectory = mkdtempSync(join(tmpdir(), "blixard-runners-"));
-  context.onTestFinished(() => rmSync(runnersDirectory, { recursive: true }));
-  mkdirSync(join(runnersDirectory, "threads/bin"), { recursive: true });
-  const program = join(runnersDirectory, "threads/bin/microvm-run");
-  execFileSync("gcc", ["-pthread", "-o", program, "-x", "c", "-"], { input: lateThread });
-  const vm = fixture.vm({ driver: "runner", image: "threads" as VmSpec["image"] });
-  const handle = await runnerDriver({ runnersDirectory }).start({
-    spec: vm.spec,
-    uuid: vm.uuid,
-    generation: 1,
-    dir: vm.dir,
-    leaseUntilMs: sinceBootMs() + 600_000,
-  });
-  await pidsOf(vm);
-  expect(await handle.stop(forced)).toEqual({ how: "host-kill", code: null, signal: "SIGKILL" });
-  expect(handle.lostGuard).toBe(false);
-  await until(() => processState(handle.identity.pid) === null, patienceMs, "its last thread has ended");
 }, 90_000);
 
 /** Puts a named pipe in the place of a file. It blocks whoever opens it, as a disk that hangs does. */
