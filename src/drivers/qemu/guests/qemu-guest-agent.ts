@@ -132,7 +132,7 @@ export class QemuGuestAgent implements Agent {
   async #runDate(): Promise<void> {
     const date = (): object => ({ path: "date", arg: dateCommand().slice(1) });
     const { pid } = (await this.#askThawed("guest-exec", date, presenceMs)) as { readonly pid: number };
-    await this.#end(pid, AbortSignal.timeout(presenceMs)).catch(fallBack(null, "TimeoutError"));
+    await this.#end(pid, AbortSignal.timeout(presenceMs)).catch(fallBack(null, "TimeoutError", UserError, AgentError));
   }
 
   /** Waits for the end of a command, which is killed when `signal` aborts. */

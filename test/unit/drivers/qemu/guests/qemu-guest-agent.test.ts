@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 
+import { logUnexpectedErrors } from "../../../../../src/base/os/expected-errors.ts";
 import { hangMs } from "../../../../../src/base/time-limits.ts";
 import { largestBodyBytes } from "../../../../../src/transport/channel.ts";
 import { GuestClock } from "../../../../../src/drivers/guests/guest-clock.ts";
@@ -96,6 +97,18 @@ test.for([
   clock.close();
   expect(clock.problem).toBe(lagMs === 0 ? undefined : "its clock is 30 s behind");
   expect(requests.flatMap((request) => request.arguments["path"] ?? [])).toEqual(programs);
+});
+
+test.for([
+  ["goes away", (): null => (agent.close(), null)],
+  ["has forgotten it", () => ({ error: { desc: "Invalid parameter 'pid'" } })],
+] as const)("an agent that starts `date` and then %s is no unexpected error", async ([, status]) => {
+  const logged: string[] = [];
+  logUnexpectedErrors((text) => logged.push(text));
+  onTestFinished(() => logUnexpectedErrors(() => undefined));
+  serve({ "guest-exec": () => ({ return: { pid: 7 } }), "guest-exec-status": status });
+  await agent.clockSetters[1]!();
+  expect(logged).toEqual([]);
 });
 
 test("only the end of a long pause, or of one that began before this daemon, sets the clock", () => {
