@@ -234,7 +234,7 @@ export interface WorkloadPage {
     /** What a rollback does to deleted and newer disks. */
     readonly effects: readonly string[];
   }[];
-  readonly snapshotWarnings: readonly string[];
+  readonly diskWarnings: readonly string[];
   readonly settings: readonly (readonly [string, string])[];
   readonly steps: Timeline;
 }

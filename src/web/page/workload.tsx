@@ -133,7 +133,7 @@ function Placement({ page: { placement } }: { page: WorkloadPage }) {
 }
 
 function Disks({ page }: { page: WorkloadPage }) {
-  const { row, disks, secondCopy, sharedPool, snapshots, snapshotWarnings, canAddDisk } = page;
+  const { row, disks, secondCopy, sharedPool, snapshots, diskWarnings, canAddDisk } = page;
   const { open } = useShell();
   const button = (snapshot: WorkloadPage["snapshots"][number], action: "restore" | "delete", text: string) => (
     <ChangeButton class="small" onClick={() => open(<OldSnapshotDialog vm={row} of={snapshot} action={action} />)}>
@@ -175,7 +175,7 @@ function Disks({ page }: { page: WorkloadPage }) {
           ))}
         </tbody>
       </table>
-      {snapshotWarnings.map((warning) => (
+      {diskWarnings.map((warning) => (
         <p class="note">
           <Prose text={warning} />
         </p>

@@ -16,7 +16,7 @@ const textFields: ReadonlySet<string> = new Set([
   "problems",
   "reason",
   "refusal",
-  "snapshotWarnings",
+  "diskWarnings",
   "text",
   "warnings",
   "why",

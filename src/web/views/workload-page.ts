@@ -110,12 +110,15 @@ export function workloadPage(state: ClusterState, workload: Workload, parts: Wor
         effects,
       };
     }),
-    snapshotWarnings: [...(details.damages ?? []).map(damageNote), ...parts.snapshots.warnings].map((warning) =>
-      asSentence(warning),
-    ),
+    diskWarnings: [...diskNotes(details), ...parts.snapshots.warnings].map((warning) => asSentence(warning)),
     settings: settingsOf(workload),
     steps: parts.story === null ? eventRows(events.slice(-latestSteps), nameOf) : endOf(parts.story),
   };
+}
+
+function diskNotes({ damages = [], diskWaitsFor }: Workload["details"]): readonly string[] {
+  const waiting = diskWaitsFor === undefined ? [] : [`a change of the disks waits for the next start: ${diskWaitsFor}`];
+  return [...damages.map(damageNote), ...waiting];
 }
 
 function damageNote(damage: DiskDamage): string {

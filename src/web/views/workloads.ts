@@ -23,6 +23,7 @@ export interface Details extends SettingDetails, Pick<VmRecord, "killed"> {
   readonly moving?: boolean;
   readonly createdIndex?: number;
   readonly damages?: readonly DiskDamage[];
+  readonly diskWaitsFor?: string;
   readonly sharedPool?: string;
   readonly secondCopy?: {
     readonly worker: string;

@@ -99,7 +99,7 @@ step("are named while their worker does not answer", async () => {
   await pageWith(
     web.url,
     "/vms/db",
-    ({ page }) => page.is === "workload" && page.snapshotWarnings.join().includes(sentence),
+    ({ page }) => page.is === "workload" && page.diskWarnings.join().includes(sentence),
   );
   writeDisk(n2, "new");
   await n1.json(["snapshot", "create", "db", "one"]);

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { lackingPackages } from "../../../src/drivers/qemu/qemu-description.ts";
 import { bootDisk, bootIso } from "../support/boot-disk.ts";
+import { pageWith, startWebCommand } from "../support/browser.ts";
 import { type Cluster, steadyVms } from "../support/cluster.ts";
 import { efiPrograms, efiVolume } from "../support/efi-volume.ts";
 import { eventually } from "../support/eventually.ts";
@@ -170,6 +171,10 @@ describe.skipIf(reason !== undefined)("one start of a guest", () => {
       await write(name, "ok");
       const status = async () => succeeded(await cluster.any.cli(["vm", "status", name])).stdout;
       await expect.poll(status, { timeout: waitMs }).toMatch(/^disk change +waits for the next start: \S/m);
+      const web = await startWebCommand(run.directory, ["--addr", cluster.node("n1").address]);
+      await pageWith(web.url, `/vms/${name}`, ({ page }) =>
+        /waits for the next start: \S/.test(page.is === "workload" ? page.diskWarnings.join() : ""),
+      ).finally(web.stop);
       await json(`vm restart ${name} ${waits}`);
       expect(await disksOf(name)).toBe(after.replaceAll("@", "ok"));
       expect(await status()).not.toContain("disk change");

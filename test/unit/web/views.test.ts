@@ -428,6 +428,18 @@ test("the page of a VM says that its firewall rules are not in force yet", () =>
   );
 });
 
+test("the page of a VM says that a change of its disks waits", () => {
+  const warningsWith = (details: object) => {
+    const list = new Workloads("vm");
+    list.set(vmOf("a", { driver: "qemu", placement: '{"node":""}' }, details));
+    return workloadPage(stateOf([]), list.get("a")!, { story: null, snapshots: noSnapshots }).diskWarnings;
+  };
+  expect(warningsWith({})).toEqual([]);
+  expect(warningsWith({ diskWaitsFor: "the guest has no free slot" })).toEqual([
+    "A change of the disks waits for the next start: the guest has no free slot.",
+  ]);
+});
+
 test("reasons name nodes by their names, and other fields keep their ids", () => {
   const id = "a9b6f433-183c-44af-9b4f-1bc98670002c";
   const state = { ...stateOf([]), events: [eventOf({ kind: "member", nodeId: id, subject: "n9" })] };
