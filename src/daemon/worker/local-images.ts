@@ -59,7 +59,7 @@ export class LocalImages {
   readonly #options: LocalImageOptions;
   readonly #client = randomUUID();
   #sequence = 0;
-  /** Digests of the images in the catalogue at the last check, with their files. */
+  /** Digests of the images in the catalogue at the last check, and of those fetched since, with their files. */
   #named = new Map<string, readonly string[]>();
   readonly #touched = new Map<string, number>();
   #sweptMs = -Infinity;
@@ -159,6 +159,9 @@ export class LocalImages {
     } catch (error) {
       if (!ensuring.signal.aborted) await this.#reportHolder(image, false);
       throw error;
+    } finally {
+      // The image may have been removed meanwhile, or may be removed before the next cleanup has seen it.
+      this.#named.set(image.digest, filesOf(image));
     }
     const { disk } = image.manifest;
     if (disk === undefined || (await this.store.has(disk))) await this.#reportHolder(image, true);
@@ -255,10 +258,7 @@ export class LocalImages {
   }
 
   #filesByDigest(): Map<string, readonly string[]> {
-    const images = listImages(this.#options.state());
-    return new Map(
-      images.map(({ digest, manifest }) => [digest, imageParts.flatMap((part) => manifest[part]?.sha256 ?? [])]),
-    );
+    return new Map(listImages(this.#options.state()).map((image) => [image.digest, filesOf(image)]));
   }
 
   async #removeUnnamed(sha256: string): Promise<void> {
@@ -267,4 +267,8 @@ export class LocalImages {
     await this.store.remove(sha256);
     this.#options.log.info("a file that no image names was deleted", { sha256 });
   }
+}
+
+function filesOf({ manifest }: ImageRecord): readonly string[] {
+  return imageParts.flatMap((part) => manifest[part]?.sha256 ?? []);
 }

@@ -6,6 +6,7 @@ import { type ClusterState, nodeNames } from "./cluster-state.ts";
 /** The fields that have texts for people. Others have ids on purpose, or the user's own text. */
 const textFields: ReadonlySet<string> = new Set([
   "advice",
+  "diskWarnings",
   "doubt",
   "failures",
   "lead",
@@ -16,7 +17,6 @@ const textFields: ReadonlySet<string> = new Set([
   "problems",
   "reason",
   "refusal",
-  "diskWarnings",
   "text",
   "warnings",
   "why",

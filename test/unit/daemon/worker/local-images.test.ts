@@ -1,7 +1,8 @@
+import { hash } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test, vi } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 
 import type { ImageRecord } from "../../../../src/core/state-machine/model/vms/image-record.ts";
 import { emptyState } from "../../../../src/core/state-machine/state/state.ts";
@@ -38,4 +39,31 @@ test("the disk of an image is fetched only for a VM without a disk", async () =>
   expect(execute).not.toHaveBeenCalled();
   await expect(images.ensure(image, ensuring)).rejects.toThrow(/the disk of the image debian .* is absent/);
   expect(dial).toHaveBeenCalled();
+});
+
+test("the files of an image that is fetched and removed between two cleanups are deleted by the second", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const data = Buffer.from("a disk");
+  const disk = { sha256: hash("sha256", data), bytes: data.length };
+  const store = new ImageStore(join(scratch, "short-lived"));
+  const fetch = async function* () {
+    yield { data, zeros: 0 };
+  };
+  const options = {
+    self: "n1",
+    state: emptyState,
+    store,
+    dataNetwork: { dial: async () => ({ image: { fetch }, close: () => undefined }) },
+    requests: { linearize: async () => undefined },
+    log: { info: () => undefined },
+  };
+  const images = new LocalImages(options as unknown as LocalImageOptions);
+  images.start();
+  onTestFinished(() => images.stop());
+  const ensuring = { signal: new AbortController().signal, thorough: false, onProgress: () => undefined };
+  await images.ensure({ ...image, manifest: { ...image.manifest, disk } }, ensuring);
+  expect(await store.has(disk)).toBe(true);
+  vi.advanceTimersToNextTimer();
+  await expect.poll(() => store.has(disk), { timeout: 10_000 }).toBe(false);
 });
