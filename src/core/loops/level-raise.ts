@@ -23,6 +23,7 @@ import type { Refusal } from "../raft/event.ts";
 import type { NodeId } from "../raft/message.ts";
 import { configurationInForce } from "../raft/state.ts";
 import { nextRaiseStep, obstacleNow, type MemberContact, type Raise, type RaiseStep } from "../member/raise-rules.ts";
+import { levelIn } from "../member/entry-level.ts";
 import type { GroupMember } from "../member/group-member.ts";
 import type { ProgramLevels } from "../../transport/messages.generated.ts";
 import type { Attempt } from "./attempts.ts";
@@ -70,7 +71,8 @@ const retryPauseMs = 2_000;
 
 export class LevelRaise {
   readonly #options: LevelRaiseOptions;
-  #raising = false;
+  /** The goal of the raise that is under way; 0: there is none. */
+  #raisingTo = 0;
   #triedMs = -Infinity;
 
   constructor(options: LevelRaiseOptions) {
@@ -79,7 +81,7 @@ export class LevelRaise {
 
   /** Reason why members cannot change at present; null: they can. */
   get refusalOfChange(): Refusal | null {
-    return this.#raising
+    return this.#raisingTo > 0
       ? this.#refusal("CHANGE_PENDING", "the level of the cluster is being raised; members cannot change meanwhile")
       : null;
   }
@@ -96,7 +98,12 @@ export class LevelRaise {
     const { state, raft } = groupMember;
     const level = Math.max(levelOf(state) + 1, workingLevel);
     const nowMs = wallClock();
-    if (raft.role !== "Leader" || level > config.newestLevel || this.#raising || nowMs - this.#triedMs < retryPauseMs)
+    if (
+      raft.role !== "Leader" ||
+      level > config.newestLevel ||
+      this.#raisingTo > 0 ||
+      nowMs - this.#triedMs < retryPauseMs
+    )
       return;
     if (state.cluster.size === 0 || obstacleNow(raft, level, [], (id) => this.#contact(id)) !== null) return;
     // Until the leader has applied an entry of its own term, its log may have a higher level than its state.
@@ -129,8 +136,8 @@ export class LevelRaise {
         kind: "replied",
         reply: { ok: true, index: groupMember.appliedIndex, value: { level, changed: false } },
       };
-    if (this.#raising) return this.#refused("CHANGE_PENDING", "the level of the cluster is being raised already");
-    this.#raising = true;
+    if (this.#raisingTo > 0) return this.#refused("CHANGE_PENDING", "the level of the cluster is being raised already");
+    this.#raisingTo = level;
     try {
       const raise: Raise = { level, without, term: raft.currentTerm };
       const fenced = new Set<NodeId>();
@@ -161,7 +168,7 @@ export class LevelRaise {
         `this node could not fence its data against older programs: ${String(error)}`,
       );
     } finally {
-      this.#raising = false;
+      this.#raisingTo = 0;
     }
   }
 
@@ -175,21 +182,40 @@ export class LevelRaise {
     }
   }
 
-  /** Suspends the automatic raise to `level`. All members store this, so that the next leader knows it. */
+  /**
+   * Suspends the automatic raise to `level`. All members store this, so that the next leader knows it. A member that is
+   * offline, or whose older program does not support the request, learns it from the others when it connects again.
+   */
   *#hold(level: number): Task<Attempt> {
     const { groupMember, carryOut } = this.#options;
-    if (groupMember.raft.role !== "Leader") return this.#refused("NOT_LEADER", "this node does not lead");
+    const { raft } = groupMember;
+    const term = raft.currentTerm;
+    const leads = (): boolean => raft.role === "Leader" && raft.currentTerm === term;
+    if (!leads()) return this.#refused("NOT_LEADER", "this node does not lead");
     yield* wait(carryOut({ kind: "hold", level }));
-    // An older program does not support this request. The other members inform it after its upgrade.
-    const without = this.#others().filter(
-      ({ id }) => this.#contact(id).lostMs !== 0 || (this.#contact(id).program?.most ?? 1) < level,
-    );
-    yield* this.#askOthers(
-      { kind: "hold", level },
-      without.map(({ id }) => id),
-      confirmWithinMs,
-    );
+    // Only from here on does this node begin no raise by itself.
+    if (this.#hasBegunRaise(level))
+      return this.#refused("WRONG_STATE", `the raise to level ${level} has begun; see \`blixard cluster upgrade\``);
+    const others = this.#others();
+    const without = others
+      .map(({ id }) => id)
+      .filter((id) => this.#contact(id).lostMs !== 0 || (this.#contact(id).program?.most ?? 1) < level);
+    const confirmed = yield* this.#askOthers({ kind: "hold", level }, without, confirmWithinMs);
+    if (!leads()) return this.#refused("NOT_LEADER", "this node does not lead");
+    const silent = others.filter(({ id }) => !without.includes(id) && !confirmed.includes(id)).map(({ name }) => name);
+    if (silent.length > 0)
+      return this.#refused(
+        "WRONG_STATE",
+        `${silent.join(", ")} did not confirm the hold, so the next leader may raise the level; try again`,
+      );
     return { kind: "replied", reply: { ok: true, index: groupMember.appliedIndex, value: { level, changed: false } } };
+  }
+
+  /** An attempt that has timed out, or that of a former leader, may have left its entry in the log. */
+  #hasBegunRaise(level: number): boolean {
+    const { raft, state, appliedIndex } = this.#options.groupMember;
+    if (this.#raisingTo >= level || levelOf(state) >= level) return true;
+    return raft.log.slice(appliedIndex + 1, raft.log.lastIndex).some((entry) => (levelIn(entry) ?? 1) >= level);
   }
 
   /** Gives a task to all members except `without`, and returns those that confirmed it. */

@@ -87,14 +87,19 @@ export class Levels {
       .map(({ id }) => ({ id, most: transport().contact(id).program?.most ?? 1 }));
     if (level === Math.max(config.newestLevel, ...others.map(({ most }) => most))) return level;
     const asked = others.filter(({ id }) => !without.includes(id)).map(({ most }) => most);
-    return Math.max(this.next(), Math.min(config.newestLevel, ...asked));
+    return Math.max(this.#next(workingLevel), Math.min(config.newestLevel, ...asked));
   }
 
-  /** The next level. Throws `UserError` if this program or the leader's does not support it. */
-  next(): number {
+  /** The level that a hold keeps the cluster from. The raise to `workingLevel` cannot be held. */
+  levelToHold(): number {
+    return this.#next(workingLevel + 1);
+  }
+
+  /** The next level, at least `least`. Throws `UserError` if this program or the leader's does not support it. */
+  #next(least: number): number {
     const { config, groupMember, self, transport } = this.#options;
     const { raft, state } = groupMember;
-    const level = Math.max(levelOf(state) + 1, workingLevel);
+    const level = Math.max(levelOf(state) + 1, least);
     if (level > config.newestLevel) {
       throw new UserError(
         "WRONG_STATE",

@@ -54,7 +54,7 @@ const startOld = (name: string): Promise<Daemon> =>
 
 const request = { client: "test", sequence: 1, acknowledged: 1 };
 
-/** Forms a cluster of nodes n1 … at level 9. */
+/** Forms a cluster of the voters n1 … at level 9. */
 async function cluster(size: 2 | 3): Promise<void> {
   const n1 = await start("n1");
   await n1.cluster.initialize({});
@@ -62,6 +62,11 @@ async function cluster(size: 2 | 3): Promise<void> {
     const { token } = await n1.cluster.createToken({ request: { ...request, sequence: at + 1 }, name });
     await (await start(name)).cluster.joinCluster({ seedAddress: running.get("n1")!.address, token });
   }
+  await until(async () => {
+    const { members, joint, commitIndex, configurationIndex } = (await statusOf("n1")).groups[0]!;
+    expect(members.filter(({ role }) => role === "voter")).toHaveLength(size);
+    expect([joint, commitIndex >= configurationIndex]).toEqual([false, true]);
+  });
 }
 
 async function statusOf(name: string) {
@@ -83,11 +88,13 @@ test("a cluster is raised when all members support the level, and older programs
   await cluster(3);
   const n1 = await start("n1", { newestLevel: 10 });
   await start("n2", { newestLevel: 10 });
-  await until(async () => expect((await statusOf("n1")).groups[0]?.leaderId).not.toBe(""));
-  await expect(n1.cluster.raiseLevel({})).rejects.toMatchObject({
-    code: "WRONG_STATE",
-    message: expect.stringContaining("supports level 9 only"),
-  });
+  // Until the leader has its connections, the refusal is that a member is offline.
+  await until(() =>
+    expect(n1.cluster.raiseLevel({})).rejects.toMatchObject({
+      code: "WRONG_STATE",
+      message: expect.stringContaining("supports level 9 only"),
+    }),
+  );
   expect(await levels()).toEqual([9, 9, 9]);
   const n3 = await start("n3", { newestLevel: 10 });
   await until(async () => void (await n3.cluster.raiseLevel({})));
@@ -114,20 +121,35 @@ test("the leader raises the level by itself some time after the last upgrade", a
 
 test("a held level is raised only on request, also by a new leader", async () => {
   await cluster(2);
-  for (const name of ["n1", "n2"]) await start(name, { newestLevel: 10, raiseLevelAfterMs: 4_000 });
-  await until(async () => void (await connections.at(-1)!.cluster.raiseLevel({ hold: true })));
-  await until(async () => expect((await statusOf("n1")).program?.held).toBe(10));
+  for (const name of ["n1", "n2"]) await start(name, { newestLevel: 10 });
+  expect(await vi.waitFor(() => connections.at(-1)!.cluster.raiseLevel({ hold: true }), 30_000)).toEqual({ level: 10 });
+  for (const name of ["n1", "n2"]) expect((await statusOf(name)).program?.held, name).toBe(10);
   const { leaderId } = (await statusOf("n1")).groups[0]!;
-  const leader = [...running].find(([, { nodeId }]) => nodeId === leaderId)![0];
-  // The other nodes must also remember that the level is held, because this node may be restarted late.
-  const again = await start(leader, { newestLevel: 10, raiseLevelAfterMs: 1 });
-  await until(async () => expect((await statusOf(leader)).groups[0]?.leaderId).not.toBe(""));
-  await again.cluster.transferLeadership({ node: leader });
-  await until(async () => expect((await statusOf(leader)).groups[0]?.role).toBe("leader"));
+  const successor = [...running].find(([, { nodeId }]) => nodeId !== leaderId)![0];
+  const again = await start(successor, { newestLevel: 10, raiseLevelAfterMs: 1 });
+  await until(async () => void (await again.cluster.transferLeadership({ node: successor })));
   await again.kv.put({ request: { ...request, client: "writer" }, key: "/a", value: "1" });
   expect(await levels()).toEqual([9, 9]);
   await until(async () => void (await again.cluster.raiseLevel({})));
   await until(async () => expect(await levels()).toEqual([10, 10]));
+});
+
+test("a member that has missed the raise does not claim to hold the level", async () => {
+  await cluster(3);
+  const n1 = await start("n1", { newestLevel: 10 });
+  await start("n2", { newestLevel: 10 });
+  await running.get("n3")!.stop();
+  await until(async () => void (await n1.cluster.raiseLevel({ without: ["n3"] })));
+  for (const name of ["n1", "n2"]) await running.get(name)!.stop();
+
+  const n3 = await start("n3", { newestLevel: 10 });
+  const answer = n3.cluster.raiseLevel({ hold: true }, { timeoutMs: 60_000 }).catch((error: unknown) => error);
+  expect((await n3.cluster.nodeStatus({})).program?.level).toBeLessThan(10);
+  for (const name of ["n1", "n2"]) await start(name, { newestLevel: 10 });
+  expect(await answer).toMatchObject({
+    code: "WRONG_STATE",
+    message: expect.stringContaining("the cluster is at level 10"),
+  });
 });
 
 test("an offline member may be left out: when it returns, its old program is refused and a new one catches up", async () => {

@@ -255,9 +255,10 @@ function orders(
       return {};
     },
     async raiseLevel({ without, hold }, context) {
-      requireCluster(parts);
+      // A node that has just started has the level of its snapshot, until it has replayed its log.
+      await readAs(parts, { consistent: true }, context);
       const members = without.map((node) => parts.membership().resolve(node).id);
-      const level = hold ? parts.levels.next() : parts.levels.targetLevel(members);
+      const level = hold ? parts.levels.levelToHold() : parts.levels.targetLevel(members);
       await recorded(
         parts,
         context,

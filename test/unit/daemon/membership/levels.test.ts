@@ -8,7 +8,7 @@ import { encodeEnvelope } from "../../../../src/core/state-machine/envelope.ts";
 import { formatOf } from "../../../../src/daemon/host/node-storage.ts";
 import { promiseOf } from "../../../../src/daemon/host/task-promise.ts";
 import { oneTimeEnvelope } from "../../../../src/daemon/requests/one-time-envelope.ts";
-import { LevelRaise } from "../../../../src/core/loops/level-raise.ts";
+import { LevelRaise, type LevelTask } from "../../../../src/core/loops/level-raise.ts";
 import { Levels, type LevelsOptions } from "../../../../src/daemon/membership/levels.ts";
 import { makeLog } from "../../../../src/daemon/host/log.ts";
 import type { Requests } from "../../../../src/daemon/requests/requests.ts";
@@ -20,8 +20,8 @@ import { StateLog } from "../../core/state-machine/state-log.ts";
 import { TestMember, logOf, voters } from "../../core/raft/member.ts";
 import { LoneNode } from "../../core/member/lone-node.ts";
 
-const entry = (command: Command) =>
-  makeEntry(1, 1, 0, "command", encodeEnvelope({ client: "c", sequence: 1, acknowledged: 1, command }));
+const entry = (command: Command, index = 1) =>
+  makeEntry(index, 1, 0, "command", encodeEnvelope({ client: "c", sequence: 1, acknowledged: 1, command }));
 
 test("only the command that raises the level, or starts a cluster at one, has a level", () => {
   expect(levelIn(entry({ kind: "cluster-level", level: 2 }))).toBe(2);
@@ -80,7 +80,10 @@ test("learners and standbys must support the level, removed nodes need not, and 
  * Makes a single leader whose program supports levels up to 2. `fence` is called when its own data must refuse older
  * programs.
  */
-function raiseOf(fence: () => Promise<void>): { readonly raise: LevelRaise; readonly proposed: unknown[] } {
+function raiseOf(fence: (task: LevelTask) => Promise<void>): {
+  readonly raise: LevelRaise;
+  readonly proposed: unknown[];
+} {
   const node = new LoneNode();
   node.groupMember.handle({ kind: "bootstrap", member: { id: "a", name: "a", address: "a:1" }, timeMs: 1 }, node.nowMs);
   node.becomeLeader();
@@ -195,8 +198,56 @@ test("a cluster is raised as far as its members allow, by a leader that supports
   expect(at(9, { b: 11, c: 11 }).targetLevel([])).toBe(10);
   expect(at(10, { b: 10, c: 10 }).targetLevel([])).toBe(10);
   expect(() => at(10, { b: 11, c: 10 }).targetLevel([])).toThrow("at level 10, the newest one");
-  expect([at(9, { b: 10 }, "b").next(), at(9, {}, "a").next()]).toEqual([10, 10]);
-  expect(() => at(9, { b: 9 }, "b").next()).toThrow("supports level 9 only");
+  expect([at(9, { b: 10 }, "b").levelToHold(), at(9, {}, "a").levelToHold()]).toEqual([10, 10]);
+  expect(() => at(9, { b: 9 }, "b").levelToHold()).toThrow("supports level 9 only");
+});
+
+test("below level 9, to which the leader goes at once, a hold is for level 10", () => {
+  expect(levelsAt(8, {}, "a", 10).levels.levelToHold()).toBe(10);
+});
+
+/** Asks the leader `a` to hold level 2. `b` and `c` are connected, and the state is at level 1. */
+function holdOf({ logged = [] as Command[], ask = (_member: string) => Promise.resolve(), role = "Leader" } = {}) {
+  const { raft } = new TestMember("a", { entries: logOf(voters("a", "b", "c")) });
+  const appliedIndex = raft.log.lastIndex;
+  raft.log.append(logged.map((command, at) => entry(command, appliedIndex + 1 + at)));
+  raft.role = "Leader";
+  const raise = new LevelRaise({
+    self: "a",
+    groupMember: { raft, appliedIndex, state: StateLog.started(1).state },
+    contact: () => ({ program: { most: 2 }, lostMs: 0 }),
+    carryOut: () => Promise.resolve(void Object.assign(raft, { role })),
+    ask,
+  } as unknown as ConstructorParameters<typeof LevelRaise>[0]);
+  return promiseOf(raise.answer({ kind: "hold-level", level: 2 }, 1_000));
+}
+
+const refusal = (code: string, message: string) => ({ refusal: { code, message: expect.stringContaining(message) } });
+
+test("a hold succeeds only if every connected member has confirmed it", async () => {
+  expect(await holdOf()).toMatchObject({ reply: { ok: true } });
+  const ask = (member: string) => (member === "c" ? Promise.reject(new Error("no answer")) : Promise.resolve());
+  expect(await holdOf({ ask })).toMatchObject(refusal("WRONG_STATE", "c did not confirm"));
+});
+
+test("a node that has stopped leading meanwhile leaves the hold to its successor", async () => {
+  expect(await holdOf({ role: "Follower" })).toMatchObject(refusal("NOT_LEADER", "does not lead"));
+});
+
+test("a hold is refused if the raise is in the log", async () => {
+  const logged: Command[] = [{ kind: "cluster-level", level: 2 }];
+  expect(await holdOf({ logged })).toMatchObject(refusal("WRONG_STATE", "the raise to level 2 has begun"));
+});
+
+test("a hold is refused while the members are fenced for the raise, and after the raise", async () => {
+  const fence = Promise.withResolvers<void>();
+  const { raise } = raiseOf(({ kind }) => (kind === "fence" ? fence.promise : Promise.resolve()));
+  const hold = (level: number) => promiseOf(raise.answer({ kind: "hold-level", level }, 1_000));
+  const raised = promiseOf(raise.answer(question, 1_000));
+  expect(await hold(2)).toMatchObject(refusal("WRONG_STATE", "the raise to level 2 has begun"));
+  fence.resolve();
+  await raised;
+  expect(await hold(1)).toMatchObject(refusal("WRONG_STATE", "the raise to level 1 has begun"));
 });
 
 test("a request for the level that the cluster has succeeds without a change", async () => {
