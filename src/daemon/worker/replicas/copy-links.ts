@@ -26,7 +26,7 @@ import { SerialQueues } from "../../../base/serial-queue.ts";
 import { hangMs } from "../../../base/time-limits.ts";
 import type { NodeId } from "../../../core/state-machine/model/records.ts";
 import type { DiskFault } from "../../../core/state-machine/model/disks/volume-record.ts";
-import { copyInSync, listCopies, successorOf } from "../../../core/state-machine/state/query.ts";
+import { copyInSync, listCopies, replicaOf } from "../../../core/state-machine/state/query.ts";
 import { tickEveryMs } from "../../../core/loops/own-stamps.ts";
 import type { GivenStamp } from "../../../core/loops/stamp-ports.ts";
 import { fallBack, ignore, logUnexpected, sleep } from "../../../base/os/expected-errors.ts";
@@ -41,6 +41,7 @@ import { tryCall } from "../../host/member-call.ts";
 import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import { checkMs, checkOf, foundBy, longStep, reachServer, serverIn } from "./copy-calls.ts";
+import { failureText, type FillProgress, progressText } from "./fill-progress.ts";
 import { LinkRenewal } from "./link-renewal.ts";
 import { watchLink, whileWatched } from "./link-watch.ts";
 import { encodeGiven } from "./local-stamps.ts";
@@ -68,7 +69,7 @@ export class CopyLinks {
   readonly #report: (event: VmEvent) => void;
   /** A request that was cancelled must end before the next one for its link begins. */
   readonly #requests = new SerialQueues<VmLink>();
-  readonly #doing = new WeakMap<VmLink, string>();
+  readonly #doing = new WeakMap<VmLink, FillProgress>();
   readonly #successors: SuccessorLinks;
 
   constructor(options: Options, vms: LocalVms, report: (event: VmEvent) => void) {
@@ -81,8 +82,8 @@ export class CopyLinks {
   /** Returns a status text with the progress of the resync or the reason for its failure. Empty if there is neither. */
   doingFor(uuid: string): string {
     const link = this.#vms.handleOf(uuid)?.link;
-    const next = successorOf(this.#options.state(), uuid);
-    return this.#successors.doingFor(uuid, next?.sinceIndex) || ((link && this.#doing.get(link)) ?? "");
+    const replica = replicaOf(this.#options.state(), uuid);
+    return this.#successors.doingFor(uuid) || progressText(link && this.#doing.get(link), replica);
   }
 
   /** Only the fill of the successor runs beside the other requests for the link. */
@@ -178,7 +179,8 @@ export class CopyLinks {
 
   async #link(link: VmLink, peer: Connection | null, request: LinkRequest, signal: AbortSignal): Promise<CopyFilled> {
     const worker = this.#nameOf(request.to);
-    const show = (text: string): void => void this.#doing.set(link, `its replica on ${worker} ${text}`);
+    const show = (text: string): void =>
+      void this.#doing.set(link, { since: request.since, text: `its replica on ${worker} ${text}` });
     try {
       if (peer === null) throw new UserError("UNREACHABLE", "this node is not a member of the cluster");
       const found = await this.#fill(link, peer, request, signal, show);
@@ -186,7 +188,9 @@ export class CopyLinks {
       this.#doing.delete(link);
       return { found, stamps };
     } catch (error) {
-      show(`cannot be filled: ${withAdvice(error)}`);
+      const failure = failureText(error, signal);
+      if (failure === null) this.#doing.delete(link);
+      else show(failure);
       throw error;
     }
   }

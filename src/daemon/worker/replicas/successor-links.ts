@@ -15,11 +15,11 @@
 import { randomUUID } from "node:crypto";
 import { stat } from "node:fs/promises";
 
-import { UserError, withAdvice } from "../../../base/errors.ts";
+import { UserError } from "../../../base/errors.ts";
 import { SerialQueues } from "../../../base/serial-queue.ts";
 import { briefMs, hangMs } from "../../../base/time-limits.ts";
 import type { NodeId } from "../../../core/state-machine/model/records.ts";
-import { replicaOf, workerName } from "../../../core/state-machine/state/query.ts";
+import { replicaOf, successorOf, workerName } from "../../../core/state-machine/state/query.ts";
 import { successorReport, successorStamp } from "../../../core/loops/successor-stamps.ts";
 import { ignore } from "../../../base/os/expected-errors.ts";
 import type { Connection } from "../../../transport/client.ts";
@@ -33,6 +33,7 @@ import { promiseOf } from "../../host/task-promise.ts";
 import type { ExecutorOptions } from "../executor-options.ts";
 import type { LocalVms } from "../local-vms.ts";
 import { checkOf, foundBy, longStep, reachServer, serverIn } from "./copy-calls.ts";
+import { failureText, type FillProgress, progressText } from "./fill-progress.ts";
 import { type WatchedLink, watchLink, whileWatched } from "./link-watch.ts";
 import { encodeGiven } from "./local-stamps.ts";
 import { lastPatchMs } from "./resync-rounds.ts";
@@ -52,23 +53,23 @@ export class SuccessorLinks {
   /** A fill that was cancelled must end before the next one begins. */
   readonly #fills = new SerialQueues<VmLink>();
   readonly #filled = new WeakMap<VmLink, Filled>();
-  /** By uuid: the progress of the fill of the successor `since`, or why it has failed. */
-  readonly #doing = new Map<string, { readonly since: number; readonly text: string }>();
+  /** By uuid. */
+  readonly #doing = new Map<string, FillProgress>();
 
   constructor(options: Options, vms: LocalVms) {
     this.#options = options;
     this.#vms = vms;
   }
 
-  doingFor(uuid: string, since: number | undefined): string {
-    const doing = this.#doing.get(uuid);
-    if (since === undefined) this.#doing.delete(uuid);
-    return doing !== undefined && doing.since === since ? doing.text : "";
+  doingFor(uuid: string): string {
+    const successor = successorOf(this.#options.state(), uuid);
+    if (successor === undefined) this.#doing.delete(uuid);
+    return progressText(this.#doing.get(uuid), successor);
   }
 
   fill(link: VmLink, asked: Asked, signal: AbortSignal): Promise<void> {
     return this.#fills.run(link, () =>
-      this.#withPeer(asked, async (peer) => {
+      this.#withPeer(asked, signal, async (peer) => {
         try {
           this.#filled.set(link, await this.#fill(link, peer, asked, signal));
           signal.throwIfAborted();
@@ -111,7 +112,7 @@ export class SuccessorLinks {
     try {
       if (keeper === null || name === null) throw new UserError("WRONG_STATE", "the guest has no replica any more");
       void watchLink(link, checkOf(keeper, asked.uuid, name), over.signal);
-      return await this.#withPeer(asked, (peer) =>
+      return await this.#withPeer(asked, signal, (peer) =>
         link.holdAfter(asked.since, () => this.#complete(link, peer, asked, signal)),
       );
     } finally {
@@ -151,7 +152,7 @@ export class SuccessorLinks {
     const { runs, self: owner, state } = this.#options;
     const { disks } = this.#vms;
     const { uuid, to, since } = asked;
-    return this.#withPeer(asked, async (peer) => {
+    return this.#withPeer(asked, signal, async (peer) => {
       await disks.requireIntact(uuid);
       this.#show(asked, "is being filled");
       await this.#catchUp(to, since);
@@ -172,13 +173,15 @@ export class SuccessorLinks {
     await tryCall(this.#options.dialNode(node, briefMs), ({ vm }) => vm.linkCopy({ step: "catch-up", since: index }));
   }
 
-  async #withPeer<T>(asked: Asked, work: (peer: Connection) => Promise<T>): Promise<T> {
+  async #withPeer<T>(asked: Asked, signal: AbortSignal, work: (peer: Connection) => Promise<T>): Promise<T> {
     const peer = this.#options.dialNode(asked.to, hangMs);
     try {
       if (peer === null) throw new UserError("UNREACHABLE", "this node is not a member of the cluster");
       return await work(peer);
     } catch (error) {
-      this.#show(asked, `cannot be filled: ${withAdvice(error)}`);
+      const failure = failureText(error, signal);
+      if (failure === null) this.#doing.delete(asked.uuid);
+      else this.#show(asked, failure);
       throw error;
     } finally {
       peer?.close();
