@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "../../base/assert.ts";
 import { UserError } from "../../base/errors.ts";
 import { bytesOf, isAllZero } from "../../base/zero-runs.ts";
-import type { ImageManifest } from "../../core/state-machine/model/vms/image-record.ts";
+import type { ImageManifest, ImagePart } from "../../core/state-machine/model/vms/image-record.ts";
 import type { VmSpec } from "../../core/state-machine/model/records.ts";
 import type { BackupKey } from "../../base/os/backup-key.ts";
 import {
@@ -62,7 +62,6 @@ export interface VmBackup {
   readonly keyId?: string;
 }
 
-type ImagePart = "kernel" | "initrd" | "disk" | "iso";
 type ArchivedImage = NonNullable<ArchiveHead["image"]>;
 
 /** Where and how an archive is written. */

@@ -7,11 +7,12 @@ import { createHash } from "node:crypto";
 import { isAllZero } from "../../base/zero-runs.ts";
 import type { FileHandle } from "node:fs/promises";
 import { UserError } from "../../base/errors.ts";
-import type {
-  DiskBoot,
-  ImageBlob,
-  ImageManifest,
-  ImageOrigin,
+import {
+  type DiskBoot,
+  type ImageBlob,
+  type ImageOrigin,
+  type ImagePart,
+  imageParts,
 } from "../../core/state-machine/model/vms/image-record.ts";
 import { withFile } from "../../base/os/open-file.ts";
 import type { Expected, ImageResponse } from "../../transport/messages.generated.ts";
@@ -36,8 +37,6 @@ export interface ImportOptions {
   readonly origin?: ImageOrigin | undefined;
 }
 
-const imageParts = ["kernel", "initrd", "disk", "iso"] as const satisfies readonly (keyof ImageManifest)[];
-type ImagePart = (typeof imageParts)[number];
 const pieceBytes = 1024 * 1024;
 /**
  * The daemon reads and syncs whole files before it answers the last piece and before it names the image. A slow disk

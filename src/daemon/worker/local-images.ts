@@ -11,6 +11,7 @@ import type { Command } from "../../core/state-machine/model/commands.ts";
 import { findImage } from "../../core/state-machine/decisions/vms/image.ts";
 import {
   builtInImage,
+  blobsOf,
   imageParts,
   type ImageBlob,
   type ImageRecord,
@@ -269,6 +270,6 @@ export class LocalImages {
   }
 }
 
-function filesOf({ manifest }: ImageRecord): readonly string[] {
-  return imageParts.flatMap((part) => manifest[part]?.sha256 ?? []);
+function filesOf(image: ImageRecord): readonly string[] {
+  return blobsOf(image).map(({ sha256 }) => sha256);
 }

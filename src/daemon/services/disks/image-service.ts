@@ -9,6 +9,7 @@ import {
   copyOfManifest,
   type ImageBlob,
   type ImageManifest,
+  blobsOf,
   imageParts,
   type ImageRecord,
   isManifest,
@@ -118,12 +119,11 @@ async function* fetchFromHolder(
   offset: number,
   takesZeros: boolean,
 ): AsyncGenerator<Init<ImagePiece>> {
-  const image = listImages(groupMember.state).find(({ manifest }) =>
-    imageParts.some((part) => manifest[part]?.sha256 === sha256),
-  );
+  const isWanted = (blob: ImageBlob): boolean => blob.sha256 === sha256;
+  const image = listImages(groupMember.state).find((one) => blobsOf(one).some(isWanted));
   const holders = image?.holders ?? [];
   // A worker that has started a VM has its kernel, also if it does not hold the whole image.
-  const blob = imageParts.map((part) => image?.manifest[part]).find((one) => one?.sha256 === sha256);
+  const blob = image && blobsOf(image).find(isWanted);
   if (blob === undefined || holders.length === 0 || holders.includes(self) || (await images.store.has(blob))) {
     yield* images.store.read(sha256, offset, takesZeros);
     return;
@@ -244,7 +244,7 @@ function holdersOf(
 }
 
 function sizeOf(manifest: ImageManifest): number {
-  return imageParts.reduce((sum, part) => sum + ((manifest[part] as ImageBlob | undefined)?.bytes ?? 0), 0);
+  return blobsOf({ manifest }).reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** Copies an image to a node. Any node accepts the request and forwards it to the target. */

@@ -15,12 +15,7 @@ import {
   mostDiskReports,
   mostFormerWorkers,
 } from "../../../core/state-machine/model/disks/former-record.ts";
-import {
-  type ImageBlob,
-  imageParts,
-  type ImageRecord,
-  versionName,
-} from "../../../core/state-machine/model/vms/image-record.ts";
+import { blobsOf, type ImageRecord, versionName } from "../../../core/state-machine/model/vms/image-record.ts";
 import type { WorkerRecord } from "../../../core/state-machine/model/records.ts";
 import { parseName } from "../../../core/state-machine/model/names.ts";
 import { hasVolume } from "../../../core/state-machine/model/disks/volume-record.ts";
@@ -219,10 +214,6 @@ function hasForgottenStart(state: ReplicatedState, { former, vms }: Brought): bo
     const vm = getVmByUuid(state, uuid);
     return vm?.owner === former.node && hasRun(vm) && vm.observedGeneration > generation;
   });
-}
-
-function blobsOf({ manifest }: ImageRecord): readonly ImageBlob[] {
-  return imageParts.flatMap((part) => manifest[part] ?? []);
 }
 
 /** If the name is taken, returns a versioned name. VMs still find the image by its digest. */

@@ -64,6 +64,11 @@ export interface DiskBoot {
 
 /** The files of an image, in the order in which they are listed for users. */
 export const imageParts = ["kernel", "initrd", "disk", "iso"] as const;
+export type ImagePart = (typeof imageParts)[number];
+
+export function blobsOf({ manifest }: Pick<ImageRecord, "manifest">): readonly ImageBlob[] {
+  return imageParts.flatMap((part) => manifest[part] ?? []);
+}
 
 /** The file from which an image was downloaded. */
 export interface ImageOrigin {
